@@ -195,7 +195,7 @@ public static partial class GridClientExtensions
             TypeGuard = new TypeGuard(options.StrictTypes, provider),
         };
         dispatcher.Cluster.SiloStart = provider.GetService<LocalSiloStart>();
-        dispatcher.Outages.IsOptional = local is null ? options.Optional : options.OptionalSilo;
+        dispatcher.Outages.IsOptional = options.Optional;
         dispatcher.Outages.OnChanged = logger is null ? null : cause => LogOutage(logger, cause);
         Serializer serializer = provider.GetService<Serializer>() ?? orleans.GetRequiredService<Serializer>();
         KeyspaceSettingsCalls settings = new(orleans, own, options.Timeout, watch) { Outages = dispatcher.Outages };

@@ -123,17 +123,13 @@ public sealed class GridClientOptions
     /// <summary>
     /// Whether the application can run without the grid, as one that only caches can. The host then starts even if no silo responds. Once
     /// a shard has not responded for <see cref="Timeout"/>, its calls throw <see cref="GridUnavailableException"/> immediately, until the
-    /// client has reconnected in the background. The default is false, with which each call waits for its timeout. A host with a
-    /// silo uses <see cref="OptionalSilo"/> instead.
+    /// client has reconnected in the background. The default is false, with which each call waits for its timeout.
     /// </summary>
+    /// <remarks>
+    /// A host with a silo waits for it only for <see cref="Timeout"/>, and its readiness check ignores the conditions that all instances
+    /// share.
+    /// </remarks>
     public bool Optional { get; set; }
-
-    /// <summary>
-    /// Whether an application that hosts a silo can run without the grid. The host then waits for its silo only for <see cref="Timeout"/>,
-    /// calls fail fast as with <see cref="Optional"/>, and the readiness check ignores the conditions that all instances share. The default
-    /// is false. Ignored in a host without a silo.
-    /// </summary>
-    public bool OptionalSilo { get; set; }
 
     /// <summary>
     /// The serializer for keys and values that have no built-in encoding. If null, Grid uses the Orleans serializer for types that have a

@@ -24,7 +24,7 @@ public static class GridHostExtensions
     public static IHostApplicationBuilder AddGrid(this IHostApplicationBuilder builder, Action<GridOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.UseOrleans(static silo => GridSiloExtensions.AddToApplication(silo, isHostBuilder: true));
+        builder.UseOrleans(static silo => GridSiloExtensions.AddToApplication(silo, namesCluster: true));
         if (configure is not null)
             builder.Services.Configure(configure);
         return builder;

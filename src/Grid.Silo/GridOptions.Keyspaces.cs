@@ -122,6 +122,5 @@ public sealed partial class GridOptions
     private static string Flags(KeyspaceLimits limits) =>
         (limits.SingleShard ? ", single shard" : "") + (limits.LeasedCache ? ", leased cache" : "");
 
-    /// <summary>Returns an empty string if neither time is set, so that the text matches that of earlier versions.</summary>
     private static string Times(KeyspaceLimits limits) => (limits.TimeToLiveMs, limits.IdleMs) is (0, 0) ? "" : string.Create(CultureInfo.InvariantCulture, $", {limits.TimeToLiveMs} ms to live, {limits.IdleMs} ms idle");
 }

@@ -6,9 +6,6 @@ namespace Grid.Silo;
 /// </summary>
 public sealed class GridProcessOptions
 {
-    /// <summary>Has no effect. Postponing the runtime's recompilation only delays the same work.</summary>
-    public bool PauseTieredCompilation { get; set; }
-
     /// <summary>
     /// Whether the thread pool's minimum is raised while all of its threads are blocked. Otherwise, an application that blocks them can
     /// make the silo miss its probes and be declared dead. The default is true.

@@ -56,28 +56,28 @@ public static class GridSiloExtensions
 
     /// <summary>
     /// Adds Grid to a silo: shards and replicas, the replication stream provider, and <c>IGrid</c> for the application's grains and
-    /// services. It reads the same configuration as <see cref="GridHostExtensions.AddGrid"/>, and every option that is set in code takes
-    /// precedence. Repeated calls only change the options.
+    /// services. It reads the configuration and starts exactly as <see cref="GridHostExtensions.AddGrid"/> does. Repeated calls only
+    /// change the options.
     /// </summary>
     /// <remarks>
     /// To use an Orleans clustering provider, configure it before this call, and add a grain storage named
-    /// <see cref="GridOptions.RecordStorage"/>. Startup then waits for Grid only if <c>Silo:StartWaitSeconds</c> is set.
+    /// <see cref="GridOptions.RecordStorage"/>. The cluster then keeps its <c>ClusterId</c> and <c>ServiceId</c>.
     /// </remarks>
     /// <param name="builder">The silo builder.</param>
-    /// <param name="configure">Configures the <see cref="GridOptions"/>, which are validated when the silo starts.</param>
+    /// <param name="configure">Changes the options after the configuration has been applied.</param>
     public static ISiloBuilder AddGrid(this ISiloBuilder builder, Action<GridOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        AddToApplication(builder, isHostBuilder: false);
+        AddToApplication(builder, namesCluster: false);
         if (configure is not null)
             builder.Services.Configure(configure);
         return builder;
     }
 
     /// <summary>Adds the silo of an application, for both forms of <c>AddGrid()</c>.</summary>
-    internal static void AddToApplication(ISiloBuilder builder, bool isHostBuilder)
+    internal static void AddToApplication(ISiloBuilder builder, bool namesCluster)
     {
-        HostedSilo.AddToApplication(builder, isHostBuilder);
+        HostedSilo.AddToApplication(builder, namesCluster);
         builder.Services.TryAddSingleton<ICopyHolders, CopyHolders>();
         if (BuildTools.IsHost)
             InProcessServices.ReplaceSilo(builder.Services);

@@ -19,7 +19,7 @@ internal sealed class ClientHealthCheck(IGrid grid, TimeSpan timeout) : IHealthC
             return new HealthCheckResult(status, outages.CreateRejection().Message);
 
         // A publisher runs the checks by itself, also while the host starts.
-        if (Keyspace.TryOf(probed)?.Calls.Dispatcher.Cluster.SiloStart is { IsHeld: true })
+        if (!Keyspace.WhenHousekeepingIsAllowed(probed).IsCompleted)
             return new HealthCheckResult(status, "the silo of this application has not started yet");
         try
         {

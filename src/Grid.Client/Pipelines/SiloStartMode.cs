@@ -1,14 +1,14 @@
 namespace Grid.Client.Pipelines;
 
-/// <summary>The values of <c>Silo:StartMode</c>: whether a call can start an application's silo before the host does.</summary>
+/// <summary>The values of <c>Silo:StartMode</c>: which calls start an application's silo before the host does.</summary>
 internal enum SiloStartMode
 {
-    /// <summary>The application's own calls can, except for the background work of hosted services that precede the silo.</summary>
+    /// <summary>The application's own calls.</summary>
     Default,
 
-    /// <summary>Every call does at once, including those that Grid's caches make by themselves.</summary>
+    /// <summary>All calls, including those that Grid's caches and health checks make by themselves.</summary>
     FirstCall,
 
-    /// <summary>No call can.</summary>
+    /// <summary>No call.</summary>
     Host,
 }

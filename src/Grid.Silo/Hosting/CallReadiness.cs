@@ -22,7 +22,7 @@ internal sealed class CallReadiness(
     VoterStatus? voters = null)
 {
     /// <summary>Whether the application can run without the grid, so that a condition of the whole cluster must not make it unready.</summary>
-    public bool IsOptional => client.Value.OptionalSilo;
+    public bool IsOptional => client.Value.Optional;
 
     /// <summary>Whether lost shards return by themselves, so that they must not take the instances that supervise them out of service.</summary>
     public bool HealsShards => settings.Current.RecoversWithoutProof;

@@ -13,5 +13,5 @@ namespace Grid.Silo.Hosting;
 internal sealed class ConfiguredClustering : IProviderBuilder<ISiloBuilder>
 {
     public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
-        GridSiloExtensions.AddToApplication(builder, isHostBuilder: true);
+        GridSiloExtensions.AddToApplication(builder, namesCluster: true);
 }

@@ -20,7 +20,7 @@ internal static class EmbeddedDestination
         NextRecords.AddTo(services, present, Provider, storage => RegisterClustering.AddTo(services, storage));
         services.AddOptions<EmbeddedClusteringOptions>().Configure<IConfiguration>(static (clustering, configuration) =>
         {
-            string key = $"ConnectionStrings:{ConnectionText.NameIn(configuration)}";
+            string key = HostSettings.ConnectionKeyIn(configuration);
             ConnectionText cluster = ConnectionText.Parse(configuration[key], forSilo: true, out string? problem);
             if (problem is not null || cluster.Silos.Count == 0)
                 throw new OrleansConfigurationException($"{key} {problem ?? "must list the silos to which the metadata moves"}.");

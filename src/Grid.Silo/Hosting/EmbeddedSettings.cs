@@ -11,36 +11,36 @@ namespace Grid.Silo.Hosting;
 internal sealed class EmbeddedSettings(IConfiguration configuration, SectionReader? reader = null)
 {
     private readonly SectionReader _reader = reader ?? new SectionReader(configuration);
-    private readonly string _connectionKey = $"ConnectionStrings:{ConnectionText.NameIn(configuration)}";
+    private readonly string _connectionKey = HostSettings.ConnectionKeyIn(configuration);
 
-    /// <summary>Whether the application builds its silo in code. The connection string may then be that of its grain storage.</summary>
-    public bool IsManual { get; init; }
+    /// <summary>The application's setup, or null for one that only calls <c>builder.AddGrid()</c>.</summary>
+    public SiloSetup? Setup { get; init; }
+
+    private bool ReadsSeeds => Setup?.ReadsSeeds ?? true;
 
     private List<string> Errors => _reader.Errors;
 
     /// <summary>Reads the settings. Invalid ones throw only when the result is applied.</summary>
-    /// <param name="isTestServer">Whether the application is under test, and so probably runs alongside other instances.</param>
-    public HostSettings Read(bool isTestServer = false)
+    public HostSettings Read()
     {
         EmbeddedSiloSection silo = _reader.Read(SiloSection.Section, new EmbeddedSiloSection());
         GridOptions grid = _reader.Read(GridConstants.ConfigurationSection, new GridOptions { IsEmbedded = true });
         ConnectionText cluster = ReadConnection();
         silo.ClusterId = MergeId(nameof(silo.ClusterId), silo.ClusterId, cluster.ClusterId, "cluster");
         silo.ServiceId = MergeId(nameof(silo.ServiceId), silo.ServiceId, cluster.ServiceId, "service");
+        IReadOnlyList<HostPort> seeds = ReadsSeeds ? cluster.Silos : [];
 
         // The name of a service has no address until its first instance is published.
-        bool awaitsName = RegisterSettings.FindServiceName(cluster.Silos) is not null && silo.Address.Length > 0;
-        IPEndPoint? firstSeed = awaitsName ? null : ResolveAny(cluster.Silos);
+        bool awaitsName = RegisterSettings.FindServiceName(seeds) is not null && silo.Address.Length > 0;
+        IPEndPoint? firstSeed = awaitsName ? null : ResolveAny(seeds);
         IPAddress? address = silo.Address.Length > 0 ? silo.ResolveAddress(cluster.Silos, Errors) : AddressTowards(firstSeed);
 
-        // A connection string can name this silo by its default port.
-        bool prefersFreePorts = isTestServer && cluster.Silos.Count == 0;
+        // An application under test probably runs alongside other instances. A connection string can name it by its default port.
+        bool prefersFreePorts = Setup is { HasWebTestServer: true, ClustersItself: false } && seeds.Count == 0;
         if (prefersFreePorts && !SiloSection.IsSet(configuration, nameof(silo.SiloPort)))
             silo.SiloPort = 0;
         if (prefersFreePorts && !SiloSection.IsSet(configuration, nameof(silo.GatewayPort)))
             silo.GatewayPort = 0;
-        if (IsManual && !SiloSection.IsSet(configuration, nameof(silo.StartWaitSeconds)))
-            silo.StartWaitSeconds = 0;
         bool hasAnyPort = silo.SiloPort == 0;
         AssignFreePorts(silo, address ?? IPAddress.Loopback);
         silo.CheckPorts(Errors);
@@ -49,8 +49,9 @@ internal sealed class EmbeddedSettings(IConfiguration configuration, SectionRead
             Silo = silo,
             Grid = grid,
             Address = address,
-            Seeds = cluster.Silos,
-            SeedsKey = IsManual ? $"{nameof(EmbeddedClusteringOptions)}.{nameof(EmbeddedClusteringOptions.Silos)}" : _connectionKey,
+            Seeds = seeds,
+            SeedsKey = ReadsSeeds ? _connectionKey : $"{nameof(EmbeddedClusteringOptions)}.{nameof(EmbeddedClusteringOptions.Silos)}",
+            KeepsDefaultIds = Setup is { NamesCluster: false, ClustersItself: true },
             HasAnyPort = hasAnyPort,
             PrefersFreePorts = prefersFreePorts,
             StartWait = TimeSpan.FromSeconds(silo.StartWaitSeconds),
@@ -66,12 +67,13 @@ internal sealed class EmbeddedSettings(IConfiguration configuration, SectionRead
             silo.GatewayPort = PortProbe.FindFree(address) is int port && port != silo.SiloPort ? port : 0;
     }
 
+    /// <summary>With the application's own clustering, only the IDs count. A string without any may be that of the grain storage.</summary>
     private ConnectionText ReadConnection()
     {
-        ConnectionText cluster = ConnectionText.Parse(IsManual ? null : configuration[_connectionKey], forSilo: true, out string? problem);
-        if (problem is not null)
+        ConnectionText cluster = ConnectionText.Parse(configuration[_connectionKey], forSilo: true, out string? problem);
+        if (problem is not null && (ReadsSeeds || (cluster.ClusterId ?? cluster.ServiceId) is not null))
             Errors.Add($"{_connectionKey} {problem}.");
-        if (cluster is { Silos.Count: 0, Gateways.Count: > 0 })
+        if (ReadsSeeds && cluster is { Silos.Count: 0, Gateways.Count: > 0 })
         {
             _reader.Warnings.Add(
                 $"{_connectionKey} lists only gateways, which a silo cannot join. To join that cluster, add silos=HOST:PORT " +

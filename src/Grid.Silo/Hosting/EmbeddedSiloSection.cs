@@ -31,6 +31,6 @@ internal sealed class EmbeddedSiloSection : SiloSection
     [Setting(Least = 1, Most = 3600, OrZero = true)]
     public int StartWaitSeconds { get; set; } = (int)HostSettings.DefaultStartWait.TotalSeconds;
 
-    /// <summary>Whether a call can start the silo before the host does.</summary>
+    /// <summary>Which calls start the silo before the host does.</summary>
     public SiloStartMode StartMode { get; set; }
 }

@@ -1,24 +1,28 @@
 using System.Reflection;
+using Grid.Client;
 using Grid.Client.Pipelines;
 using Grid.Silo.Contracts;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Hosting;
 
 /// <summary>Starts the silo for a call that precedes it. If the host never starts, this class also stops the silo. Thread-safe.</summary>
-internal sealed class FirstUse : IDisposable
+internal sealed partial class FirstUse : IDisposable
 {
     private readonly IServiceProvider _services;
+    private readonly ILogger<FirstUse> _logger;
     private Owner _owner;
 
-    public FirstUse(IServiceProvider services, HostSettings settings, ILogger<LocalSiloStart> logger)
+    public FirstUse(IServiceProvider services, HostSettings settings, ILogger<FirstUse> logger)
     {
         _services = services;
+        _logger = logger;
         TimeSpan limit = settings.StartWait > TimeSpan.Zero ? settings.StartWait : HostSettings.DefaultStartWait;
-        Calls = new LocalSiloStart(StartAsync, limit, logger) { Mode = settings.StartMode };
+        Calls = new LocalSiloStart(StartAsync, limit) { Mode = settings.StartMode };
     }
 
     private enum Owner { None, FirstUse, Host }
@@ -65,11 +69,19 @@ internal sealed class FirstUse : IDisposable
             start.ReleaseCallsAsync().Ignore();
             await start.StartAsync(CancellationToken.None);
         }
+        catch (Exception failure) when (Calls.IsStartedByCall && !NamesItsRemedy(failure))
+        {
+            LogEarlyFailure(failure.Message);
+            throw;
+        }
         finally
         {
             await starting.CancelAsync();
         }
     }
+
+    private static bool NamesItsRemedy(Exception failure) =>
+        failure is GridException or OptionsValidationException or OrleansConfigurationException or OperationCanceledException;
 
     /// <summary>A copy of the container resolves a host on the real container, and fails while that has not been built.</summary>
     private static bool IsHostContainer(IServiceProvider services)
@@ -93,4 +105,9 @@ internal sealed class FirstUse : IDisposable
         Task stop = Task.Run(() => _services.GetRequiredService<HostedStart>().LeaveAsync(limit.Token));
         stop.WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
     }
+
+    [LoggerMessage(EventId = 1290, Level = LogLevel.Critical,
+        Message = "A call of Grid started the silo before the host did, and the silo failed: {Reason} If it needs something first, such " +
+            "as a database migration, set Silo:StartMode to Host")]
+    private partial void LogEarlyFailure(string reason);
 }

@@ -20,7 +20,7 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     /// <summary>The time allowed for shutdown in addition to the drain. It is the default of a .NET host.</summary>
     public static readonly TimeSpan ShutdownTimeAfterDrain = TimeSpan.FromSeconds(30);
 
-    /// <summary>The default of <see cref="StartWait"/>, and the limit for early calls if the host does not wait.</summary>
+    /// <summary>The default of <see cref="StartWait"/>, and the limit for early calls if that is zero.</summary>
     public static readonly TimeSpan DefaultStartWait = TimeSpan.FromSeconds(30);
 
     /// <summary>The <c>Silo</c> section, with dynamic ports resolved. An empty cluster ID or service ID is not configured.</summary>
@@ -40,6 +40,9 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
 
     /// <summary>Whether the defaults of omitted keys also replace Orleans' options. In an application, those options are the defaults.</summary>
     public bool OverridesOptions { get; init; }
+
+    /// <summary>Whether Orleans' default IDs stay, instead of becoming <c>grid</c>.</summary>
+    public bool KeepsDefaultIds { get; init; }
 
     /// <summary>Whether the silo port is dynamic, so that its next user is probably a different silo.</summary>
     public bool HasAnyPort { get; init; }
@@ -65,6 +68,9 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     /// <summary>Returns the maximum time from SIGTERM to exit.</summary>
     public static TimeSpan StopTime(GridOptions grid) => ShutdownTimeAfterDrain + TimeSpan.FromMilliseconds(grid.DrainMs);
 
+    /// <summary>Returns the key of the connection string that describes the cluster.</summary>
+    public static string ConnectionKeyIn(IConfiguration configuration) => $"ConnectionStrings:{ConnectionText.NameIn(configuration)}";
+
     /// <summary>Returns what the production profile requires of these settings.</summary>
     public ProductionRequirements RequirementsWith(GridSecurityOptions security, bool usesEmbeddedStore, bool usesDevelopmentStore) => new()
     {
@@ -82,8 +88,11 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     public void ApplyTo(GridOptions options)
     {
         ThrowIfInvalid(reader);
+        GridOptions earlier = options.Copy();
         SectionReader current = new(configuration);
         current.Read(GridConstants.ConfigurationSection, options);
+        if (!OverridesOptions)
+            current.Errors.AddRange(Contradictions.Find(configuration, earlier, options));
         ThrowIfInvalid(current);
     }
 
@@ -105,13 +114,16 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     public void ApplyTo(EndpointOptions endpoints, bool clustersItself)
     {
         ThrowIfInvalid(reader);
-        if (OverridesOptions || Silo.Address.Length > 0 || (!clustersItself && endpoints.AdvertisedIPAddress is null))
-            endpoints.AdvertisedIPAddress = Address!;
-        bool replacesDefaults = PrefersFreePorts && !clustersItself;
-        if (Applies(nameof(Silo.SiloPort)) || (replacesDefaults && endpoints.SiloPort == EndpointOptions.DEFAULT_SILO_PORT))
-            endpoints.SiloPort = Silo.SiloPort;
-        if (Applies(nameof(Silo.GatewayPort)) || (replacesDefaults && endpoints.GatewayPort == EndpointOptions.DEFAULT_GATEWAY_PORT))
-            endpoints.GatewayPort = Silo.GatewayPort;
+        if (OverridesOptions || Silo.Address.Length > 0)
+            endpoints.AdvertisedIPAddress = Replace(nameof(Silo.Address), null, endpoints.AdvertisedIPAddress, Address)!;
+        else if (!clustersItself)
+            endpoints.AdvertisedIPAddress ??= Address!;
+        endpoints.SiloPort = ChoosePort(nameof(Silo.SiloPort), EndpointOptions.DEFAULT_SILO_PORT, endpoints.SiloPort, Silo.SiloPort);
+        endpoints.GatewayPort =
+            ChoosePort(nameof(Silo.GatewayPort), EndpointOptions.DEFAULT_GATEWAY_PORT, endpoints.GatewayPort, Silo.GatewayPort);
+
+        int ChoosePort(string key, int unset, int earlier, int configured) =>
+            PrefersFreePorts && earlier == unset ? configured : Choose(key, unset, earlier, configured);
     }
 
     /// <summary>Adds the seed silos.</summary>
@@ -125,50 +137,54 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     /// <summary>Sets the silo's name.</summary>
     public void ApplyTo(SiloOptions options, EndpointOptions endpoints)
     {
-        if (OverridesOptions || Silo.Name.Length > 0 || string.IsNullOrEmpty(options.SiloName))
-            options.SiloName = Silo.NameAt(endpoints.AdvertisedIPAddress, endpoints.SiloPort);
+        string earlier = options.SiloName ?? "";
+        if (OverridesOptions || Silo.Name.Length > 0 || earlier.Length == 0)
+            options.SiloName = Replace(nameof(Silo.Name), "", earlier, Silo.NameAt(endpoints.AdvertisedIPAddress, endpoints.SiloPort));
     }
 
     /// <summary>Sets the silo's zone.</summary>
-    public void ApplyTo(GridZoneOptions zone)
-    {
-        if (Applies(nameof(Silo.Zone)))
-            zone.Zone = Silo.Zone;
-    }
+    public void ApplyTo(GridZoneOptions zone) => zone.Zone = Choose(nameof(Silo.Zone), "", zone.Zone, Silo.Zone);
 
     /// <summary>Sets the grace period of the silo's process.</summary>
-    public void ApplyTo(GridGraceOptions grace)
-    {
-        if (Applies(nameof(Silo.StopGraceSeconds)))
-            grace.StopGraceSeconds = Silo.StopGraceSeconds;
-    }
+    public void ApplyTo(GridGraceOptions grace) =>
+        grace.StopGraceSeconds = Choose(nameof(Silo.StopGraceSeconds), 0, grace.StopGraceSeconds, Silo.StopGraceSeconds);
 
     /// <summary>Sets the silo's effects on its process.</summary>
     public void ApplyTo(GridProcessOptions process)
     {
         ThrowIfInvalid(reader);
-        if (Applies(nameof(Silo.CompactHeapWhenIdle)))
-            process.CompactHeapWhenIdle = Silo.CompactHeapWhenIdle;
-        if (Applies(nameof(Silo.UseHugePages)))
-            process.UseHugePages = Silo.UseHugePages;
-        if (Applies(nameof(Silo.Lanes)))
-            process.Lanes = Silo.Lanes;
-        if (Applies(nameof(Silo.MaxSpinMicroseconds)))
-            process.MaxSpinTime = TimeSpan.FromMicroseconds(Silo.MaxSpinMicroseconds);
+        GridProcessOptions unset = new();
+        process.CompactHeapWhenIdle =
+            Choose(nameof(Silo.CompactHeapWhenIdle), unset.CompactHeapWhenIdle, process.CompactHeapWhenIdle, Silo.CompactHeapWhenIdle);
+        process.UseHugePages = Choose(nameof(Silo.UseHugePages), unset.UseHugePages, process.UseHugePages, Silo.UseHugePages);
+        process.Lanes = Choose(nameof(Silo.Lanes), unset.Lanes, process.Lanes, Silo.Lanes);
+        TimeSpan spin = TimeSpan.FromMicroseconds(Silo.MaxSpinMicroseconds);
+        process.MaxSpinTime = Choose(nameof(Silo.MaxSpinMicroseconds), unset.MaxSpinTime, process.MaxSpinTime, spin);
     }
 
     private static void ThrowIfInvalid(SectionReader sections)
     {
         if (sections.Errors.Count > 0)
-            throw new OptionsValidationException(GridConstants.ConfigurationSection, typeof(GridOptions), sections.Errors);
+            throw Invalid(sections.Errors);
     }
 
-    private static string ChooseId(string configured, string current, string orleansDefault)
+    private static OptionsValidationException Invalid(IEnumerable<string> errors) =>
+        new(GridConstants.ConfigurationSection, typeof(GridOptions), errors);
+
+    private string ChooseId(string configured, string earlier, string orleansDefault)
     {
         if (configured.Length > 0)
             return configured;
-        return current == orleansDefault ? ConnectionText.DefaultId : current;
+        return earlier == orleansDefault && !KeepsDefaultIds ? ConnectionText.DefaultId : earlier;
     }
 
-    private bool Applies(string key) => OverridesOptions || SiloSection.IsSet(configuration, key);
+    /// <summary>Returns the value of a key of the <c>Silo</c> section, or the option's earlier value if the key is omitted.</summary>
+    private T Choose<T>(string key, T unset, T earlier, T configured) =>
+        OverridesOptions || SiloSection.IsSet(configuration, key) ? Replace(key, unset, earlier, configured) : earlier;
+
+    /// <exception cref="OptionsValidationException">The key contradicts the application's code.</exception>
+    private T Replace<T>(string key, T unset, T earlier, T configured) =>
+        !OverridesOptions && Contradictions.Find($"{SiloSection.Section}:{key}", unset, earlier, configured) is { } error
+            ? throw Invalid([error])
+            : configured;
 }

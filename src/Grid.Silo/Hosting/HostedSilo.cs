@@ -37,8 +37,8 @@ internal static class HostedSilo
 
     /// <summary>Adds the silo of an application. Repeated calls add nothing.</summary>
     /// <param name="silo">The silo builder.</param>
-    /// <param name="prefersConfiguration">Whether the configuration overrides the options that the application has set so far.</param>
-    public static void AddToApplication(ISiloBuilder silo, bool prefersConfiguration)
+    /// <param name="namesCluster">Whether Grid chooses the cluster's IDs; see <see cref="SiloSetup.NamesCluster"/>.</param>
+    public static void AddToApplication(ISiloBuilder silo, bool namesCluster)
     {
         IServiceCollection services = silo.Services;
         if (SiloSetup.Find(services) is not { } setup)
@@ -59,6 +59,8 @@ internal static class HostedSilo
             services.AddSingleton<DevelopmentRestart>();
             StartupLog.AddTo(services, setup);
             services.AddSingleton<IConfigurationValidator, SafeguardValidator>();
+            services.AddSingleton<IValidateOptions<ClusterOptions>, ClusterIdCheck>();
+            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, HiddenDataCheck>();
             services.AddSingleton<SetupWarnings>();
             services.AddSingleton<OptionalStart>();
             services.AddSingleton(static provider => new PredecessorWait(
@@ -72,19 +74,16 @@ internal static class HostedSilo
             ApplicationCallFilters.AddTo(services);
         }
 
-        if (prefersConfiguration)
-            SettingsBinding.Prefer(services, setup);
+        setup.NamesCluster |= namesCluster;
     }
 
     /// <summary>Adds a silo with the given settings. It uses embedded clustering unless the host configures clustering.</summary>
-    public static void AddTo(ISiloBuilder silo, Func<IServiceProvider, HostSettings> readSettings) =>
-        SettingsBinding.Prefer(silo.Services, Register(silo, readSettings));
+    public static void AddTo(ISiloBuilder silo, Func<IServiceProvider, HostSettings> readSettings) => Register(silo, readSettings);
 
     private static HostSettings ReadSettings(IServiceProvider services)
     {
-        SiloSetup setup = services.GetRequiredService<SiloSetup>();
         IConfiguration configuration = services.GetService<IConfiguration>() ?? new ConfigurationBuilder().Build();
-        return setup.IsManual ? ManualSilo.Read(services, configuration) : new EmbeddedSettings(configuration).Read(setup.HasWebTestServer);
+        return new EmbeddedSettings(configuration) { Setup = services.GetRequiredService<SiloSetup>() }.Read();
     }
 
     private static SiloSetup Register(ISiloBuilder silo, Func<IServiceProvider, HostSettings> readSettings)
@@ -93,13 +92,13 @@ internal static class HostedSilo
         SiloSetup setup = new(services);
         services.AddSingleton(setup);
         services.AddSingleton(readSettings);
-        SettingsBinding.AddTo(services, setup);
         MembershipDefaults.AddTo(services, () => setup.IsTableWrapped);
         services.TryAddKeyedSingleton(GridConstants.RecordStorage, (provider, _) => CreateDefaultStorage(provider, setup));
         if (!setup.HadClustering)
             RegisterClustering.AddTo(services, GridConstants.RecordStorage, () => setup.UsesEmbeddedStore);
         GridSiloExtensions.AddServices(silo);
         services.AddLoop<SiloHistoryWatch>();
+        SettingsBinding.AddTo(services, setup);
         setup.Complete();
 
         // Clustering that is added later replaces the wrapped table, which then must not be created.

@@ -15,6 +15,7 @@ namespace Grid.Silo.Hosting;
 
 /// <summary>Starts an application's silo in three steps. Each runs once, for the host or for the first call. Thread-safe.</summary>
 internal sealed partial class HostedStart(
+    IServiceProvider services,
     HostedStart.OrleansService orleans,
     LocalSiloStart calls,
     HostSettings settings,
@@ -63,7 +64,7 @@ internal sealed partial class HostedStart(
 
     /// <summary>With an optional grid, <see cref="OptionalStart"/> has already waited for as long as the host may.</summary>
     Task IHostedService.StartAsync(CancellationToken cancellationToken) =>
-        client.Value.OptionalSilo ? Task.CompletedTask : StartAsync(cancellationToken);
+        client.Value.Optional ? Task.CompletedTask : StartAsync(cancellationToken);
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -115,16 +116,13 @@ internal sealed partial class HostedStart(
     {
         foreach (string warning in settings.Warnings.Concat(warnings.BeforeJoining()))
             LogWarning(warning);
-        if (client.Value is { Optional: true, OptionalSilo: false })
-            LogWarning("GridClientOptions.Optional has no effect in a host with a silo. To run without the grid, set OptionalSilo.");
         EndpointOptions own = endpoints.Value;
         if (security.Value.Exposure("Silo:Address", own.AdvertisedIPAddress) is { } exposure)
             LogWarning(exposure);
         if (options.Value.RespEndpoint is { } resp && security.Value.Exposure("Grid:RespAddress", resp.Address) is { } respExposure)
             LogWarning(respExposure);
 
-        // The silo may have a transport without sockets, as in a test cluster.
-        if (setup.IsManual)
+        if (!PortProbe.UsesSockets(services))
             return;
         IPEndPoint silo = own.SiloListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.SiloPort);
         IPEndPoint gateway = own.GatewayListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.GatewayPort);
@@ -202,8 +200,7 @@ internal sealed partial class HostedStart(
         if (!await PortProbe.WaitUntilListeningAsync(first, timeout, () => LogWaitingForFirst(first, timeout.TotalSeconds), cancellation))
         {
             throw new GridUnavailableException(
-                $"The first silo, {first} ({settings.SeedsKey}), did not respond within {timeout.TotalSeconds} s. Start it first, or " +
-                "specify another silo. Without the connection string, this silo forms its own cluster.");
+                $"The first silo of the development cluster, {first}, did not respond within {timeout.TotalSeconds} s. Start it first.");
         }
     }
 

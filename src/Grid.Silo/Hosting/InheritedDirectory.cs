@@ -12,7 +12,7 @@ namespace Grid.Silo.Hosting;
 
 /// <summary>Uses the distributed grain directory instead of the application's default one if the running silos do.</summary>
 /// <remarks>
-/// Version 0.5.0 replaced a default directory that was registered before <c>AddGrid()</c>. With two directories in one cluster, a grain
+/// A release of the application can add a default directory while the running silos have none. With two directories in one cluster, a grain
 /// would have two activations, so each silo inherits that choice from the others.
 /// </remarks>
 /// <param name="services">Resolved on use, because Orleans creates its resolvers before the services that this one needs.</param>

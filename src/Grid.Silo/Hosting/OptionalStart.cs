@@ -8,7 +8,7 @@ using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Hosting;
 
-/// <summary>Starts the silo of an application that can run without the grid (<see cref="GridClientOptions.OptionalSilo"/>).</summary>
+/// <summary>Starts the silo of an application that can run without the grid (<see cref="GridClientOptions.Optional"/>).</summary>
 /// <remarks>The host waits only for the timeout of a call. The start then continues in the background, and calls fail fast.</remarks>
 internal sealed partial class OptionalStart(
     HostedStart start,
@@ -18,7 +18,7 @@ internal sealed partial class OptionalStart(
     ILogger<HostedStart> logger,
     VoterStatus? voters = null)
 {
-    public bool IsEnabled => client.Value.OptionalSilo;
+    public bool IsEnabled => client.Value.Optional;
 
     /// <summary>The error with which the start failed after the host had stopped waiting, or null.</summary>
     public Exception? Failure { get; private set; }

@@ -3,6 +3,9 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client;
+using Grid.Security.OrleansInternals;
+using Grid.Silo.Requests;
+using Orleans.Networking.Shared;
 
 namespace Grid.Silo.Hosting;
 
@@ -19,6 +22,10 @@ internal static class PortProbe
 
     /// <summary>The ports already assigned to silos in this process.</summary>
     private static readonly ConcurrentDictionary<int, int> Given = new();
+
+    /// <summary>Returns whether a silo has ports to check. One in a test cluster can have a transport in memory instead.</summary>
+    public static bool UsesSockets(IServiceProvider silo) => SocketHooks.FindConnectionFactory(silo) is { } transport
+        && (transport is DirectSockets || transport.GetType().Assembly == typeof(SocketConnectionOptions).Assembly);
 
     /// <summary>
     /// Returns a free port. Avoids ports already assigned in this process, whose silos may not be listening yet, unless every attempt

@@ -26,10 +26,7 @@ internal sealed record Safeguard(string Section, string Name, Func<string, Appli
             grid.DataDirectory.Length == 0 ? false : Test(value, interval => interval < grid.FlushMs)),
         OfGrid(nameof(GridOptions.RespPersistedWrites), static (value, grid) =>
             bool.TryParse(value, out bool persists) ? persists && !grid.RespPersistedWrites : null),
-        new(GridSection, nameof(GridOptions.RecordStorage), static (value, applied) => applied.BypassesStorage(value))
-        {
-            CanBeInactive = true,
-        },
+        new(GridSection, nameof(GridOptions.RecordStorage), static (value, applied) => applied.BypassesStorage(value)),
         new(SiloSection.Section, nameof(SiloSection.Zone), static (_, applied) => applied.Zone is ""),
         new(SiloSection.Section, nameof(SiloSection.Address), static (value, applied) =>
             IsLoopback(value) && applied.Address is { } address && !IPAddress.IsLoopback(address)),
@@ -60,7 +57,7 @@ internal sealed record Safeguard(string Section, string Name, Func<string, Appli
     /// <summary>Whether the name identifies the setting in Grid's other sections too.</summary>
     public bool IsDistinctive { get; init; }
 
-    /// <summary>Whether a host can ignore the setting although its section is valid.</summary>
+    /// <summary>Whether the setting can be without effect although it is spelled correctly.</summary>
     public bool CanBeInactive { get; init; }
 
     /// <summary>Returns whether a key of the <c>Security</c> section has a value that takes effect only with a certificate.</summary>

@@ -5,8 +5,8 @@ namespace Grid.Silo.Hosting;
 
 /// <summary>Finds the keys that have no effect, although they ask for more durability or security than the silo would have.</summary>
 /// <remarks>
-/// Such a key is misspelled, is in the wrong section, or is in a section that the host ignores. The check never applies a value. It accepts
-/// any key whose request is met, so an application can copy its own keys to the options in code. An application shares the
+/// Such a key is misspelled, is in the wrong section, or needs another one. The check never applies a value. It accepts any key whose
+/// request is met, so an application can copy its own keys to the options in code. An application shares the
 /// <c>Security</c> section and plain variables with Grid. There, a key that only resembles one of Grid's causes a warning.
 /// </remarks>
 internal sealed class SafeguardCheck(IConfiguration configuration)
@@ -25,9 +25,6 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
     /// <summary>Further entries that are not part of the configuration, such as environment variables without the prefix.</summary>
     public IEnumerable<(string Source, string Key, string Value)> Unread { get; init; } = [];
 
-    /// <summary>The reason why the host ignores the <c>Grid</c> and <c>Silo</c> sections, or null if it applies them.</summary>
-    public string? SectionsProblem { get; init; }
-
     /// <summary>In an application, a short name is more likely to be one of its own keys.</summary>
     private int MinAbbreviationLength => OwnsAllKeys ? 4 : 7;
 
@@ -41,8 +38,7 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
             where entry.Value.Length > 0 && IsSame(entry.Key, safeguard.Key) && safeguard.AsksForMore(entry.Value, applied) is true
             select $"{entry.Source} has no effect. Set {safeguard.Key} instead.";
         string list = string.Concat(configured.Concat(unread).Select(static one => $"{Environment.NewLine}    - {one}"));
-        string cause = SectionsProblem is null ? "" : $"{Environment.NewLine}Correct the Grid and Silo sections: {SectionsProblem}";
-        return list.Length == 0 ? null : $"The silo would run with less durability or security than its settings ask for:{list}{cause}";
+        return list.Length == 0 ? null : $"The silo would run with less durability or security than its settings ask for:{list}";
     }
 
     /// <summary>Returns a warning for each key that is either a mistake or the application's own.</summary>
@@ -80,8 +76,8 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
         {
             if (IsSame(path, safeguard.Key))
             {
-                if (IsIgnored(safeguard) && safeguard.AsksForMore(value, applied) is not false)
-                    return new($"{path} has no effect{(SectionsProblem is null ? " by itself. Set it in code, or remove it" : "")}.");
+                if (safeguard.CanBeInactive && safeguard.AsksForMore(value, applied) is not false)
+                    return new($"{path} has no effect by itself. Set it in code, or remove it.");
             }
             else if (Resembles(path, safeguard) && safeguard.AsksForMore(value, applied) is true)
             {
@@ -97,9 +93,6 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
             ? new($"{path} is set, but nothing is encrypted. Set Security:Certificate, or set Security:AllowInsecure to true.")
             : new($"Grid ignores {path}, and nothing is encrypted. If it is meant for Grid, set Security:Certificate.", IsFatal: false);
     }
-
-    private bool IsIgnored(Safeguard safeguard) =>
-        safeguard.CanBeInactive || (SectionsProblem is not null && safeguard.Section != SecuritySection);
 
     private bool AsksForEncryption(string path, string value)
     {

@@ -8,7 +8,7 @@ namespace Grid.Silo.Hosting;
 /// <summary>Applies <see cref="HostSettings"/> to the options of Orleans and Grid. Code that is registered after these steps wins.</summary>
 internal static class SettingsBinding
 {
-    /// <summary>Adds the steps before all of the application's code.</summary>
+    /// <summary>Adds the steps after the code that has run so far.</summary>
     public static void AddTo(IServiceCollection services, SiloSetup setup)
     {
         Bind<GridOptions>(static (grid, settings, _) => settings.ApplyTo(grid));
@@ -27,33 +27,23 @@ internal static class SettingsBinding
             host.ShutdownTimeout = HostSettings.StopTime(provider.GetRequiredService<HostSettings>().Grid)));
 
         void Bind<T>(Action<T, HostSettings, IServiceProvider> apply)
-            where T : class
+            where T : class =>
+            services.Add(Describe<T>((options, provider) => apply(options, provider.GetRequiredService<HostSettings>(), provider)));
+    }
+
+    /// <summary>Returns the IDs that the application's Orleans cluster has without Grid.</summary>
+    public static ClusterOptions ReadOwnIds(IServiceProvider services)
+    {
+        ClusterOptions own = new();
+        foreach (IConfigureOptions<ClusterOptions> step in services.GetServices<IConfigureOptions<ClusterOptions>>())
         {
-            services.Insert(0, Describe<T>((options, provider) =>
-                ManualSilo.Restrict(provider, options, () => apply(options, provider.GetRequiredService<HostSettings>(), provider))));
-            setup.SettingSteps.Add(services[0]);
+            if (step is not Step<ClusterOptions>)
+                step.Configure(own);
         }
-    }
 
-    /// <summary>Moves the steps after the code that has run so far, once.</summary>
-    public static void Prefer(IServiceCollection services, SiloSetup setup)
-    {
-        if (setup.PrefersConfiguration)
-            return;
-        setup.PrefersConfiguration = true;
-        foreach (ServiceDescriptor step in setup.SettingSteps.Where(services.Remove))
-            services.Add(step);
-    }
-
-    /// <summary>Applies only the application's code to options.</summary>
-    public static T ApplyCode<T>(IServiceProvider services, T options)
-        where T : class
-    {
-        foreach (IConfigureOptions<T> step in services.GetServices<IConfigureOptions<T>>().Where(static step => step is not Step<T>))
-            step.Configure(options);
-        foreach (IPostConfigureOptions<T> step in services.GetServices<IPostConfigureOptions<T>>())
-            step.PostConfigure(Options.DefaultName, options);
-        return options;
+        foreach (IPostConfigureOptions<ClusterOptions> step in services.GetServices<IPostConfigureOptions<ClusterOptions>>())
+            step.PostConfigure(Options.DefaultName, own);
+        return own;
     }
 
     private static ServiceDescriptor Describe<T>(Action<T, IServiceProvider> apply)

@@ -15,7 +15,6 @@ internal sealed class SetupWarnings(
     SiloMembership membership,
     IOptions<GridOptions> grid,
     IOptions<ClusterOptions> cluster,
-    IOptions<EndpointOptions> endpoints,
     IOptions<ClusterMembershipOptions> orleans,
     DevelopmentRestart restart,
     RegisterSettings? embeddedStore = null)
@@ -41,15 +40,13 @@ internal sealed class SetupWarnings(
             yield return RecoveryIsLimited;
         foreach (string risk in setup.IsTableWrapped ? MembershipDefaults.FindRisks(orleans.Value) : [])
             yield return risk;
-        foreach (string ignored in setup.IsManual ? ManualSilo.FindIgnoredKeys(settings, grid.Value, cluster.Value, endpoints.Value) : [])
-            yield return ignored;
         if (embeddedStore is { Silos.Count: > 0 } && grid.Value is { IsMemoryCache: true, HoldsData: true })
             yield return TokensCanDecrease;
         if (setup.UsesEmbeddedStore || setup.UsesDevelopmentClustering)
             yield break;
 
-        // The replacement must stay, because the clusters and the grain state of earlier versions have these IDs.
-        ClusterOptions own = SettingsBinding.ApplyCode(services, new ClusterOptions());
+        // The replacement must stay, because stored metadata and grain state have these IDs.
+        ClusterOptions own = SettingsBinding.ReadOwnIds(services);
         if (settings.Silo.ClusterId.Length == 0 && own.ClusterId != cluster.Value.ClusterId)
             yield return DescribeReplacedId(nameof(own.ClusterId), own.ClusterId, "join its cluster");
         if (settings.Silo.ServiceId.Length == 0 && own.ServiceId != cluster.Value.ServiceId)

@@ -26,7 +26,6 @@ internal sealed class SiloService(
         services.Insert(position, ServiceDescriptor.Singleton<IHostedService, SiloService>());
         if (orleans is not null)
             services.Remove(orleans);
-        EarlierServices.AddTo(services, position);
         services.AddSingleton(provider => new HostedStart.OrleansService(orleans?.Create<IHostedService>(provider)));
     }
 
@@ -38,7 +37,7 @@ internal sealed class SiloService(
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        firstUse.Calls.Release();
+        firstUse.Calls.OnHostStartsSilo();
         return optional.IsEnabled ? optional.StartAsync(cancellationToken) : start.JoinAsync(cancellationToken);
     }
 

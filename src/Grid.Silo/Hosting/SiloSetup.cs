@@ -20,17 +20,14 @@ internal sealed class SiloSetup(IServiceCollection services)
     /// <summary>The application's registrations, which are not those of a silo that has its own container.</summary>
     public IServiceCollection Application { get; set; } = services;
 
-    /// <summary>The registrations that apply the configuration to options.</summary>
-    public List<ServiceDescriptor> SettingSteps { get; } = [];
-
     /// <summary>The start of an application's silo, or null until that has begun to join its cluster.</summary>
     public HostedStart? Start { get; set; }
 
     /// <summary>Whether the host had clustering before it added Grid.</summary>
     public bool HadClustering => _hostTable is not null;
 
-    /// <summary>Whether the configuration overrides the options that the host set before it added Grid.</summary>
-    public bool PrefersConfiguration { get; set; }
+    /// <summary>Whether Grid's settings choose the cluster's IDs. <c>silo.AddGrid()</c> keeps those of an Orleans cluster instead.</summary>
+    public bool NamesCluster { get; set; }
 
     /// <summary>Whether the host has asked for the embedded store after it added Grid.</summary>
     public bool HasChosenEmbeddedStore { get; set; }
@@ -45,8 +42,8 @@ internal sealed class SiloSetup(IServiceCollection services)
     public bool UsesEmbeddedStore =>
         IsTableWrapped && (_hostTable is null || _hostTable.ImplementationType == typeof(RegisterMembershipTable));
 
-    /// <summary>Whether the application builds the whole silo in code, which selects the rules of <see cref="ManualSilo"/>.</summary>
-    public bool IsManual => !PrefersConfiguration && ClustersItself;
+    /// <summary>Whether the connection string lists the seeds, because the host had chosen no clustering before it added Grid.</summary>
+    public bool ReadsSeeds => IsTableWrapped && !HadClustering;
 
     /// <summary>Whether the effective table is Orleans' development table.</summary>
     public bool UsesDevelopmentClustering => IsTableWrapped ? HadDevelopmentClustering : IsDevelopment(_services);

@@ -68,7 +68,7 @@ internal sealed class RolloutWatch(
         // All instances share the wait for a new cluster, so it does not concern an application that can run without the grid.
         string? obstacle = !poll.IsComplete
             ? "not all silos have reported the in-sync copies of their shards"
-            : (client.Value.OptionalSilo ? null : RolloutCheck.FindBootstrapObstacle(shards, options.ShardCount))
+            : (client.Value.Optional ? null : RolloutCheck.FindBootstrapObstacle(shards, options.ShardCount))
                 ?? check.FindObstacle(shards)
                 ?? voters?.FindObstacle(standings);
         readiness.OnPrimariesPolled(obstacle, check.HasAllCopies(shards, options.ShardCount, version));

@@ -42,7 +42,7 @@ internal sealed class SeparateSilo : IAsyncDisposable, IDisposable
         builder.UseOrleans(silo =>
         {
             setup.SiloSteps.ForEach(step => step(silo));
-            GridSiloExtensions.AddToApplication(silo, isHostBuilder: true);
+            GridSiloExtensions.AddToApplication(silo, namesCluster: true);
         });
         if (services.Any(static one => one.ServiceType == typeof(StoreRegistration) || one.ServiceType == typeof(GridProcedure)))
         {

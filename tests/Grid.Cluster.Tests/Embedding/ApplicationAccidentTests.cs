@@ -222,7 +222,7 @@ public sealed class ApplicationAccidentTests
     private static IHost BuildOptional(string setting) => EmbeddedHost.Build(
         static builder =>
         {
-            builder.AddGrid().AddGridClient(static client => (client.OptionalSilo, client.Timeout) = (true, TimeSpan.FromSeconds(2)));
+            builder.AddGrid().AddGridClient(static client => (client.Optional, client.Timeout) = (true, TimeSpan.FromSeconds(2)));
             builder.Services.AddHealthChecks().AddGrid();
         },
         [.. AnyPorts, setting]);

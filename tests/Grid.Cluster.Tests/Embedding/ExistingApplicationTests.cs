@@ -62,21 +62,6 @@ public sealed class ExistingApplicationTests
     }
 
     [Theory]
-    [InlineData("Grid:Profile=Cache", GridProfile.Cache, null)]
-    [InlineData("Grid:Profile=Production", GridProfile.None, "A data directory")]
-    [InlineData("Grid:Profile=Wide", GridProfile.None, "Grid:Profile is 'Wide'")]
-    public void The_silo_builder_applies_the_Grid_section_or_says_why_not(string setting, GridProfile expected, string? warning)
-    {
-        using IHost host = Build(static silo => silo.AddGrid(), settings: setting);
-        IReadOnlyList<string> warnings = host.Services.GetRequiredService<HostSettings>().Warnings;
-        Assert.Equal(expected, Get<GridOptions>(host).Profile);
-        if (warning is null)
-            Assert.Empty(warnings);
-        else
-            Assert.Contains(warning, Assert.Single(warnings));
-    }
-
-    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task The_silo_builder_uses_the_embedded_store_unless_clustering_follows(bool addsClustering)
@@ -94,35 +79,6 @@ public sealed class ExistingApplicationTests
         await CartsOf(host).SetAsync("a", "tea", cancellationToken: Token);
         Assert.Equal(addsClustering, host.Services.GetService<RegisterNode>() is null);
         await host.StopAsync(Token);
-    }
-
-    [Theory]
-    [InlineData("Grid:ShardCount=5", "Grid:ShardCount is ignored")]
-    [InlineData("Grid:RecordStorage=other", "Grid:RecordStorage is ignored, and the silo uses 'grid'")]
-    [InlineData("Silo:ClusterId=other", "Silo:ClusterId is ignored, and the silo uses 'default'")]
-    [InlineData("Silo:ServiceId=other", "Silo:ServiceId is ignored, and the silo uses 'default'")]
-    [InlineData("Silo:SiloPort=5", "Silo:SiloPort is ignored, and the silo uses '11111'")]
-    public void A_silo_with_its_own_clustering_finds_the_data_of_earlier_versions_and_warns(string setting, string warning)
-    {
-        using TemporaryDirectory folder = new();
-        using IHost host = EmbeddedHost.Build(
-            builder => builder.UseOrleans(silo => silo
-                .UseDevelopmentClustering(new IPEndPoint(IPAddress.Loopback, 1))
-                .AddGrid(grid => grid.DataDirectory = folder.Sub("data"))),
-            setting, "Silo:Address=127.0.0.1");
-        Assert.Contains(warning, Assert.Single(host.Services.GetRequiredService<SetupWarnings>().BeforeJoining()));
-    }
-
-    [Fact]
-    public async Task A_safeguard_that_conflicts_with_the_code_or_the_disk_fails_the_startup()
-    {
-        string belowFile = Path.Combine(typeof(GridOptions).Assembly.Location, "data");
-        foreach ((string key, string value) in new[] { ("Grid:MinInSync", "1"), ("Grid:DataDirectory", belowFile) })
-        {
-            using IHost host = Build(static silo => silo.AddGrid(static grid => grid.Replicas = 0), settings: $"{key}={value}");
-            Exception refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => host.StartAsync(Token));
-            Assert.Contains($"sections: {key}", refusal.Message);
-        }
     }
 
     /// <summary>The row is that of a healthy silo behind a firewall, in an application that sends one heartbeat an hour.</summary>

@@ -5,6 +5,7 @@ using Grid.Client;
 using Grid.Silo;
 using Grid.Silo.Hosting;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Xunit;
@@ -26,6 +27,39 @@ public sealed class FirstUseTests
         await host.StartAsync(Token);
         Assert.Equal("tea", (await CartsOf(host.Services).GetAsync("a", cancellationToken: Token)).Value);
         await host.StopAsync(Token);
+    }
+
+    [Fact]
+    public async Task In_the_host_mode_an_earlier_call_fails_and_names_the_setting()
+    {
+        using IHost host = Build(static _ => { }, "Silo:StartMode=Host");
+        await AssertFailsAsync(host, "Silo:StartMode is Host");
+        Assert.False(host.Services.GetRequiredService<GridHealth>().IsStarted);
+    }
+
+    [Fact]
+    public async Task A_silo_that_a_call_started_too_early_fails_the_host_and_names_the_remedy()
+    {
+        ConcurrentQueue<string> log = new();
+        using IHost host = Build(builder =>
+        {
+            builder.Logging.AddProvider(new LineLog(log));
+            builder.UseOrleans(static silo => silo.AddStartupTask(
+                static (_, _) => throw new InvalidOperationException("No such table."), ServiceLifecycleStage.RuntimeInitialize));
+        });
+
+        await AssertFailsAsync(host, "No such table.");
+
+        Assert.Contains(log, static line => line.Contains("set Silo:StartMode to Host", StringComparison.Ordinal));
+        Assert.Contains("No such table.", (await Assert.ThrowsAnyAsync<Exception>(() => host.StartAsync(Token))).Message);
+    }
+
+    [Fact]
+    public async Task A_health_check_does_not_start_the_silo()
+    {
+        using IHost host = Build(static builder => builder.Services.AddHealthChecks().AddGridClient());
+        HealthReport report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Token);
+        Assert.Contains("has not started yet", Assert.Single(report.Entries).Value.Description);
     }
 
     [Fact]

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Embedding;
 
-/// <summary>An instance without a directory of its own stands for version 0.5.0, which replaced it.</summary>
+/// <summary>Tests the rollout of a release that adds a default grain directory.</summary>
 public sealed class InheritedDirectoryTests
 {
     private readonly SharedDirectory _directory = new();

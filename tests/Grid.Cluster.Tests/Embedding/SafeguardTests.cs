@@ -21,19 +21,6 @@ public sealed class SafeguardTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData("Grid:DataDirectory=data Grid:DrainMs=30s", "Grid:DrainMs is '30s'")]
-    [InlineData("Grid:DataDirectory=data Silo:Lanes=many", "Silo:Lanes")]
-    [InlineData("Grid:DataDirectory:Path=data", "single value")]
-    [InlineData("Grid:Profile=Production", "Security:Certificate")]
-    [InlineData("Grid:Profile=Prodution", "Grid:Profile is 'Prodution'")]
-    [InlineData("Grid:Replicas=two", "Grid:Replicas is 'two'")]
-    [InlineData("Grid:MinInSync=2", "Grid:MinInSync is 2")]
-    [InlineData("Silo:Zone=a Grid:Weight=0", "Silo:Zone")]
-    [InlineData("Grid:RecordStorage=durable", "Grid:RecordStorage")]
-    public Task A_silo_with_its_own_clustering_does_not_ignore_a_safeguard(string settings, string reason) =>
-        AssertRefusedAsync(BuildManual(settings), reason);
-
-    [Theory]
     [InlineData("Grid:DataDirectroy=data", "Grid:DataDirectory")]
     [InlineData("Grid:DataDir=data", "Grid:DataDirectory")]
     [InlineData("Gird:DataDirectory=data", "Grid:DataDirectory")]
@@ -68,8 +55,8 @@ public sealed class SafeguardTests
         Assert.Equal(isRefused, ErrorsOfServer(settings).Count > 0);
 
     [Fact]
-    public Task An_application_with_its_own_sections_starts() => AssertServesAsync(BuildManual(
-        "Grid:Profile=Wide Grid:Weight=bold Grid:Profiler=true Grid:Zone=north Grid:Replica=eu Grid:Export:DataDirectory=out " +
+    public Task An_application_with_its_own_keys_starts() => AssertServesAsync(BuildManual(
+        "Grid:Profiler=true Grid:Zone=north Grid:Replica=eu Grid:Export:DataDirectory=out " +
         "DataDirectory=files Security:Authority=https://login.example Security:Encryption=AES Security:Key=secret " +
         "Security:CertificatePath=web.pfx Security:Administrators=anna Security:AdministratorPassword=secret"));
 
@@ -94,7 +81,7 @@ public sealed class SafeguardTests
     {
         using TemporaryDirectory folder = new();
         await AssertServesAsync(BuildManual(
-            "Grid:DataDir=data Grid:Replicas=1 Grid:DrainMs=30s Security:Encryption=Required",
+            "Grid:DataDir=data Grid:Replicas=1 Security:Encryption=Required",
             silo => silo
                 .Configure<GridOptions>(grid => grid.DataDirectory = folder.Sub("data"))
                 .Configure<SiloConnectionOptions>(static connections => connections.ConfigureSiloInboundConnection(static _ => { }))));

@@ -86,6 +86,9 @@ internal sealed class GridCluster : IAsyncDisposable
         builder.Options.UseDistributedGrainDirectory = true;
 #pragma warning restore ORLEANSEXP003
         builder.ConfigureHost(static host => host.Services.UseTestCaches());
+
+        // Tests also start silos while shards are unavailable.
+        builder.ConfigureHost(static host => host.Configuration["Silo:StartWaitSeconds"] = "0");
         builder.ConfigureSilo((_, silo) =>
         {
             silo.Services.AddKeyedSingleton<IGrainStorage>(GridConstants.RecordStorage, records);

@@ -89,8 +89,8 @@ internal sealed class HostedProgram(HostingRow row, int[] ports, string folder)
         builder.Configuration["Silo:SiloPort"] = $"{ports[0]}";
         builder.Configuration["Silo:GatewayPort"] = $"{ports[1]}";
         builder.Configuration["Grid:ProbeTimeoutMs"] = "5000";
-        if (row.Declaration is not null)
-            builder.Configuration["Silo:StartMode"] = row.Declaration;
+        if (row.StartMode is not null)
+            builder.Configuration["Silo:StartMode"] = row.StartMode;
         builder.Services.Configure<GridClientOptions>(static client => client.Timeout = CallTimeout);
         AddEarlierServices(builder.Services);
         AddGrid(builder);
@@ -116,13 +116,9 @@ internal sealed class HostedProgram(HostingRow row, int[] ports, string folder)
                     silo.AddGrid(Configure);
                 });
                 break;
-#if !GRID_0_6
             case GridForm.Separate:
                 builder.AddSeparateGridSilo(Configure, ConfigureSilo);
                 break;
-#endif
-            default:
-                throw new NotSupportedException($"This release has no form {row.Form}.");
         }
 
         static void Configure(GridOptions grid) => grid.ShardCount = 2;
@@ -145,10 +141,7 @@ internal sealed class HostedProgram(HostingRow row, int[] ports, string folder)
     {
         switch (row.Call)
         {
-            case EarlyCall.InOnlyService:
-                Add(WriteAsync);
-                break;
-            case EarlyCall.InOneOfSeveralServices:
+            case EarlyCall.InHostedService:
                 Add(_ => MigrateAsync(QuickMigration));
                 Add(WriteAsync);
                 break;
@@ -167,9 +160,6 @@ internal sealed class HostedProgram(HostingRow row, int[] ports, string folder)
                 break;
             case EarlyCall.HybridCacheThenMigration:
                 services.AddGridHybridCache();
-                break;
-            case EarlyCall.BackgroundCallOfMigratingService:
-                Add(provider => Task.WhenAll(Begin(() => WriteUntilDoneAsync(provider)), MigrateAsync(SlowMigration)));
                 break;
             case EarlyCall.AwaitedCallOfEarlierService:
                 Add(provider => Begin(() => WriteAsync(provider)));

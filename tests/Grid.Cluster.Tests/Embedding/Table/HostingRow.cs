@@ -19,8 +19,7 @@ internal enum EarlyCall
 {
     None,
     BeforeRun,
-    InOnlyService,
-    InOneOfSeveralServices,
+    InHostedService,
     InStartupTask,
     BackgroundCallThenMigration,
     BackgroundCallThenSlowMigration,
@@ -29,12 +28,11 @@ internal enum EarlyCall
     KeyRingThenMigration,
     HybridCacheThenMigration,
     FailedCallThenMigration,
-    BackgroundCallOfMigratingService,
     AwaitedCallOfEarlierService,
     OnlyMigrationThatJoins,
 }
 
-/// <summary>One way to host a silo. These files use only public types, so that earlier releases can compile them too.</summary>
+/// <summary>One way to host a silo.</summary>
 internal sealed record HostingRow(GridForm Form, bool HasOwnClustering, ContainerKind Container, EarlyCall Call)
 {
     public static HostingRow[] All { get; } =
@@ -47,42 +45,13 @@ internal sealed record HostingRow(GridForm Form, bool HasOwnClustering, Containe
            select new HostingRow(form, hasOwnClustering, container, call),
     ];
 
-    /// <summary>
-    /// The value of <c>Silo:StartMode</c>, which only the rows need that contradict another one. Grid cannot tell the two programs of such
-    /// a pair apart, and each works with only one of 0.6.0 and 0.7.0.
-    /// </summary>
-    public string? Declaration => Call switch
+    /// <summary>The value of <c>Silo:StartMode</c> that the program needs, or null for the default.</summary>
+    public string? StartMode => Call switch
     {
-        // Contradicts BeforeRun.
-        EarlyCall.FailedCallThenMigration => "Host",
-
-        // Contradicts InOnlyService.
-        EarlyCall.BackgroundCallOfMigratingService => "Host",
-
-        // Contradicts BackgroundCallThenSlowMigration.
-        EarlyCall.AwaitedCallOfEarlierService when Form != GridForm.Separate => "FirstCall",
-
-        // Contradicts OnlyMigrationWithEntityCache.
+        EarlyCall.FailedCallThenMigration or EarlyCall.BackgroundCallThenMigration or EarlyCall.BackgroundCallThenSlowMigration => "Host",
         EarlyCall.OnlyMigrationThatJoins => "FirstCall",
-
-        // No release passes these. In 0.7.0, every call starts a separate silo at once.
-        _ when HasBackgroundCall && Form == GridForm.Separate => "Host",
         _ => null,
     };
-
-    /// <summary>With Autofac and the embedded store, the silo of 0.6.0 hangs.</summary>
-    public bool WorksWith060 => Form != GridForm.Separate && !NeedsEarlyStart
-        && (HasOwnClustering || Container != ContainerKind.Autofac || Call == EarlyCall.OnlyMigrationWithEntityCache);
-
-    public bool WorksWith070 => NeedsEarlyStart || Call is EarlyCall.None or EarlyCall.InStartupTask
-        || (Call == EarlyCall.BackgroundCallThenMigration && Form != GridForm.Separate);
-
-    private bool HasBackgroundCall => Call is EarlyCall.BackgroundCallThenMigration or EarlyCall.BackgroundCallThenSlowMigration;
-
-    private bool NeedsEarlyStart => Call is EarlyCall.BeforeRun or EarlyCall.InOnlyService or EarlyCall.InOneOfSeveralServices
-        or EarlyCall.AwaitedCallOfEarlierService or EarlyCall.OnlyMigrationThatJoins;
-
-    public static HostingRow Parse(string name) => All.Single(row => row.ToString() == name);
 
     public override string ToString() => $"{Call}/{Form}/{(HasOwnClustering ? "OwnClustering" : "Embedded")}/{Container}";
 }
