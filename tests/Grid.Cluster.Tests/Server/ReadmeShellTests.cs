@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Server;
 
-/// <summary>Pastes the README's commands into bash, interactive zsh and PowerShell.</summary>
+/// <summary>Pastes the commands of the README and the tutorial into bash, interactive zsh and PowerShell.</summary>
 [Collection(FewProcesses.Name)]
 public sealed partial class ReadmeShellTests : IDisposable
 {
@@ -14,9 +14,11 @@ public sealed partial class ReadmeShellTests : IDisposable
 
     public static TheoryData<string> Shells => ["bash", "zsh", "pwsh"];
 
+    private static string[] Pages => ["README.md", "src/docs/getting-started/shop.md"];
+
     private static string[] Commands =>
     [
-        .. File.ReadLines(Path.Combine(ConfigurationPagesTests.Root(), "README.md"))
+        .. Pages.SelectMany(static page => File.ReadLines(Path.Combine(ConfigurationPagesTests.Root(), page)))
             .Where(static line => CommandLine().IsMatch(line))
             .Select(static line => line.Trim()),
     ];
