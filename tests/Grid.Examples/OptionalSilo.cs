@@ -23,7 +23,7 @@ public sealed class OptionalSilo
         ]);
 
         #region optional-silo
-        builder.AddGrid().AddGridClient(client => client.OptionalSilo = true);
+        builder.AddGrid().AddGridClient(client => client.Optional = true);
         #endregion
 
         await using WebApplication app = builder.Build();
