@@ -35,8 +35,7 @@ public static class LocalBench
             throw new CommandException(ExitCode.Failed, string.Create(CultureInfo.InvariantCulture, $"loopback port {options.Port} or {options.Port + 1} is in use. Choose other ports with --port."));
         using IHost first = Build(options.Port, options.Port);
         using IHost second = Build(options.Port + 1, options.Port);
-        await first.StartAsync(cancellation);
-        await second.StartAsync(cancellation);
+        await Task.WhenAll(first.StartAsync(cancellation), second.StartAsync(cancellation));
         try
         {
             await WaitUntilHealthyAsync(first.Services.GetRequiredService<IGrainFactory>(), cancellation);

@@ -17,6 +17,7 @@ internal static class FigurePages
     [
         ("sync", "sync", FigureTables.Sync),
         ("large-sync", "large-sync", FigureTables.Sync),
+        ("loopback-sync", "loopback-sync", FigureTables.Sync),
         ("everyday", "everyday", FigureTables.Everyday),
         ("embedded", "peak", FigureTables.Embedded),
         ("page", "page", FigureTables.Page),

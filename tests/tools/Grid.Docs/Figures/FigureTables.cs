@@ -10,6 +10,7 @@ internal static class FigureTables
     {
         JsonElement first = reports.First();
         string link = first.Text("link").Replace("gbit", " Gbit/s", StringComparison.Ordinal);
+        link = link == "loopback" ? "over loopback" : $"at {link}";
         List<(string, IEnumerable<JsonElement>)> columns =
         [
             ("Grid, new silos", reports.Select(static report => report.GetProperty("joined"))),
@@ -18,7 +19,7 @@ internal static class FigureTables
         ];
         if (first.TryGetProperty("valkey", out JsonElement valkey) && valkey.ValueKind == JsonValueKind.Object)
             columns.Add(("Valkey, LZ4", reports.Select(static report => report.GetProperty("valkey"))));
-        string setup = $"{Report.Number(first.Number("dataBytes") / 1e6)} MB at {link}, {Security(first)}";
+        string setup = $"{Report.Number(first.Number("dataBytes") / 1e6)} MB {link}, {Security(first)}";
         Table<JsonElement> table = new(setup, [.. columns]);
         table.Add("Until the replicas are in sync, s", static sync => sync.Number("seconds"));
         table.Add("p99 of concurrent writes, ms", static sync => sync.Number("during", "p99Ms"));

@@ -28,6 +28,7 @@ internal static class Summary
         new("Memory of a server with 200 MB of data, MiB", Loopback, "everyday", "Memory per server, MiB", "Grid, TLS", "Valkey, TLS"),
         new("Full sync of 208 MB to two new replicas, s", SlowLink, "sync", InSync, "Grid, new silos", "Redis"),
         new("Full sync of 2 GB to two new replicas, s", SlowLink, "large-sync", InSync, "Grid, new silos", "Redis"),
+        new("Full sync of 208 MB without a limited link, s", Loopback, "loopback-sync", InSync, "Grid, new silos", "Redis"),
     ];
 
     /// <exception cref="InvalidDataException">The page lacks a figure.</exception>
