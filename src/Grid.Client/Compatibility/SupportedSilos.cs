@@ -5,7 +5,7 @@ namespace Grid.Client.Compatibility;
 /// <summary>The oldest release of a silo that this version works with, as a client or as another silo.</summary>
 internal static class SupportedSilos
 {
-    public const string OldestVersion = "0.6.0";
+    public const string OldestVersion = "0.8.0";
 
     private static readonly Version Oldest = new(OldestVersion);
 

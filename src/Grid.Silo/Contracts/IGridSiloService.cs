@@ -18,12 +18,10 @@ internal interface IGridSiloService : IGrainService
     ValueTask<CopyPoll> PollAsync(int shard);
 
     /// <summary>Prepares the takeover of a shard that the caller is about to hand over.</summary>
-    /// <remarks>Requires <see cref="SiloProtocol.PreparedTakeovers"/>.</remarks>
     [Alias("PrepareTakeover")]
     ValueTask PrepareTakeoverAsync(int shard);
 
     /// <summary>Starts the takeover of a shard that the caller has surrendered, given the state of the caller's copy.</summary>
-    /// <remarks>Requires <see cref="SiloProtocol.PreparedTakeovers"/>.</remarks>
     [Alias("TakeOver")]
     ValueTask TakeOverAsync(int shard, CopyPoll previous);
 
@@ -59,14 +57,14 @@ internal interface IGridSiloService : IGrainService
     [Alias("Replicate")]
     ValueTask<PairAnswer> ReplicateAsync(BatchBundle items);
 
-    /// <summary>Announces an index before it is stored. Returns the reason why it does not fit, or null. Requires version 0.8.0.</summary>
+    /// <summary>Announces an index before it is stored. Returns the reason why it does not fit, or null.</summary>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="definition">The encoded definition.</param>
     /// <param name="isForced">Whether to accept it without an estimate.</param>
     [Alias("BeginIndexTrial")]
     ValueTask<string?> BeginIndexTrialAsync(string keyspace, byte[] definition, bool isForced);
 
-    /// <summary>Drops a new unique index if it does not fit, and returns whether that is so. Requires version 0.8.0.</summary>
+    /// <summary>Drops a new unique index if it does not fit, and returns whether that is so.</summary>
     [Alias("DecideIndexTrial")]
     ValueTask<bool> DecideIndexTrialAsync(string keyspace, string name);
 

@@ -23,12 +23,9 @@ internal readonly record struct LeaseCall(
 /// <summary>The response to a call with replication items.</summary>
 /// <param name="Acknowledgements">The replicas' acknowledgements, without the silo address, which is the responder's.</param>
 /// <param name="Absent">The shards whose items were rejected because the silo has no active replica. Their links have ended.</param>
+/// <remarks>Version 0.8.0 also sends field 2.</remarks>
 [GenerateSerializer, Immutable, Alias("Grid.PairAnswer")]
-internal sealed record PairAnswer([property: Id(0)] AcknowledgeCall[] Acknowledgements, [property: Id(1)] int[] Absent)
-{
-    /// <summary>Always true, because a primary of version 0.6.0 opens a direct connection only after such a response.</summary>
-    [Id(2)] public bool TakesConnections { get; init; }
-}
+internal sealed record PairAnswer([property: Id(0)] AcknowledgeCall[] Acknowledgements, [property: Id(1)] int[] Absent);
 
 /// <summary>The state of a silo's copy of a shard.</summary>
 [GenerateSerializer, Immutable, Alias("Grid.CopyPoll")]
@@ -103,22 +100,22 @@ internal sealed record SiloCopies
     /// <summary>The memory limit; 0 for no limit.</summary>
     [Id(7)] public long MemoryBytesMax { get; init; }
 
-    /// <summary>The usage of limited keyspaces in the silo's primaries. Null from versions without limits.</summary>
+    /// <summary>The usage of limited keyspaces in the silo's primaries.</summary>
     [Id(8)] public IReadOnlyList<LimitedKeyspace>? Limited { get; init; }
 
     /// <summary>The state of the backing stores on the silo's primaries, or null if there are none.</summary>
     [Id(9)] public IReadOnlyList<BackingStoreStatus>? BackingStores { get; init; }
 
-    /// <summary>The warnings about the silo's resources. Null from versions before 0.5.0.</summary>
+    /// <summary>The warnings about the silo's resources.</summary>
     [Id(10)] public ResourceWarning[]? ResourceWarnings { get; init; }
 
     /// <summary>The time from which peers reject the silo's certificate, or null.</summary>
     [Id(11)] public DateTimeOffset? CertificateExpiresAt { get; init; }
 
-    /// <summary>The memory for entries and indexes; 0 from versions before 0.8.0.</summary>
+    /// <summary>The memory for entries and indexes.</summary>
     [Id(60)] public long CapacityBytes { get; init; }
 
-    /// <summary>The heap's limit; 0 from versions before 0.8.0.</summary>
+    /// <summary>The heap's limit.</summary>
     [Id(61)] public long HeapLimitBytes { get; init; }
 }
 

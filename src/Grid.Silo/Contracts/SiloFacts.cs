@@ -11,8 +11,8 @@ namespace Grid.Silo.Contracts;
 /// <param name="Draining">Whether the silo should hold no copies, for any reason. <see cref="ToState"/> separates the reasons.</param>
 /// <param name="Leaving">Whether the silo is about to stop.</param>
 /// <param name="Primaries">The number of primaries.</param>
-/// <param name="StallMs">The longest recent stall in milliseconds; 0 from versions that do not report it.</param>
-/// <param name="UnixMs">The expiry clock at the time of the report; 0 from versions that do not report it.</param>
+/// <param name="StallMs">The longest recent stall in milliseconds.</param>
+/// <param name="UnixMs">The expiry clock at the time of the report.</param>
 /// <param name="Returns">Whether the silo is expected to return with its copies from disk after it leaves.</param>
 /// <param name="Offered">The number of copies restored from disk that are not yet primaries, following replicas or spares.</param>
 [GenerateSerializer, Immutable, Alias("Grid.SiloFacts")]
@@ -34,8 +34,7 @@ internal readonly record struct SiloFacts(
     /// <summary>Whether a debugger is attached to the silo's process.</summary>
     [Id(11)] public bool IsDebugged { get; init; }
 
-    /// <summary>The highest format level that the silo supports.</summary>
-    [Id(12)] public int SupportedFormatLevel { get; init; }
+    // Version 0.8.0 sends field 12.
 
     /// <summary>The size of the pages that hold the entries of the silo's copies; 0 in a broadcast.</summary>
     [Id(13)] public long PageBytes { get; init; }
@@ -52,27 +51,25 @@ internal readonly record struct SiloFacts(
     /// <summary>The silo's traffic counters; null in a broadcast.</summary>
     [Id(17)] public SiloTraffic? Traffic { get; init; }
 
-    /// <summary>The silo's report on slow peers and on its own demotion; null before version 0.5.0.</summary>
+    /// <summary>The silo's report on slow peers and on its own demotion.</summary>
     [Id(18)] public SlownessFacts? Slowness { get; init; }
 
-    /// <summary>Whether the silo cannot write to its data directory; false before version 0.8.0.</summary>
+    /// <summary>Whether the silo cannot write to its data directory.</summary>
     [Id(60)] public bool IsDiskFailing { get; init; }
 
-    /// <summary>Whether the silo has a data directory that works; false before version 0.8.0.</summary>
+    /// <summary>Whether the silo has a data directory that works.</summary>
     [Id(61)] public bool IsOnDisk { get; init; }
 
-    /// <summary>
-    /// Whether the silo never holds data. It also reports <see cref="Draining"/>, so that silos before 0.8.0 give it no copies.
-    /// </summary>
+    /// <summary>Whether the silo never holds data. It also reports <see cref="Draining"/>, which version 0.8.0 checks.</summary>
     [Id(70)] public bool IsDataless { get; init; }
 
     /// <summary>Whether nothing has read the silo's replicas recently.</summary>
     [Id(19)] public bool AreReplicasUnread { get; init; }
 
-    /// <summary>Whether the silo uses the application's own default grain directory; false before version 0.6.0.</summary>
+    /// <summary>Whether the silo uses the application's own default grain directory.</summary>
     [Id(20)] public bool UsesApplicationDirectory { get; init; }
 
-    /// <summary>The shards of the replicas that can answer the reads of the silo's zone; null without a zone, and before 0.7.0.</summary>
+    /// <summary>The shards of the replicas that can answer the reads of the silo's zone; null without a zone.</summary>
     [Id(21)] public int[]? ReadableReplicas { get; init; }
 
     /// <summary>The silo's <see cref="SiloTenure"/>.</summary>
@@ -81,7 +78,7 @@ internal readonly record struct SiloFacts(
     /// <summary>The share of the heap that the silo's application uses, or 0 if unknown. Only a poll returns it.</summary>
     [Id(23)] public double ApplicationHeapShare { get; init; }
 
-    /// <summary>The silo's <see cref="SiloProtocol"/>; 0 before version 0.8.0.</summary>
+    /// <summary>The silo's <see cref="SiloProtocol"/>, or 0 from a silo that is too old.</summary>
     [Id(24)] public int Protocol { get; init; }
 
     /// <summary>The silo's <see cref="MemoryLevel"/>.</summary>

@@ -4,8 +4,8 @@ namespace Grid.Silo.Contracts;
 /// <remarks>A release that adds a call raises <see cref="Current"/>, and makes the call only to silos that state that version.</remarks>
 internal static class SiloProtocol
 {
-    /// <summary>Added <see cref="Services.IGridSiloService.PrepareTakeoverAsync"/> and the call that follows it, in release 0.8.0.</summary>
-    public const int PreparedTakeovers = 1;
+    /// <summary>The version of release 0.8.0. A silo that states a lower one is refused.</summary>
+    public const int Oldest = 1;
 
-    public const int Current = PreparedTakeovers;
+    public const int Current = Oldest;
 }

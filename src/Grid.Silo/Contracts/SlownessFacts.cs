@@ -11,13 +11,12 @@ internal sealed record SlownessFacts(
     [property: Id(3)] int Cause,
     [property: Id(4)] long CauseMs)
 {
-    /// <summary>Whether the silo's Redis port directs clients away from a demoted silo; false before version 0.6.0.</summary>
-    [Id(5)] public bool RedirectsClients { get; init; }
+    // Version 0.8.0 sends field 5.
 
     public bool IsDemoted => ToReport().IsDemoted;
 
     public static SlownessFacts From(SlownessReport report) =>
-        new(report.SlowPeer, report.SlowPeerMs, report.DiskMs, (int)report.Cause, report.CauseMs) { RedirectsClients = true };
+        new(report.SlowPeer, report.SlowPeerMs, report.DiskMs, (int)report.Cause, report.CauseMs);
 
     public SlownessReport ToReport() => new(SlowPeer, SlowPeerMs, DiskMs, (DemotionCause)Cause, CauseMs);
 

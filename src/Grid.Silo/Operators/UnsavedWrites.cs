@@ -96,8 +96,7 @@ internal sealed partial class UnsavedWrites(
         }
     }
 
-    /// <summary>A silo before version 0.8.0 reports a working disk only by announcing its return.</summary>
-    private bool IsOtherDisk(SiloFacts facts) => facts.Silo != membership.Local && (facts.IsOnDisk || facts.Returns);
+    private bool IsOtherDisk(SiloFacts facts) => facts.Silo != membership.Local && facts.IsOnDisk;
 
     /// <summary>
     /// Once this silo is leaving, it keeps what it has seen, because a silo that has stopped since has flushed its copies.

@@ -46,10 +46,7 @@ internal sealed class ControlCalls(ISiloConnections connections, TimeProvider ti
         PooledBuffer reply = await CallAsync(silo, FrameKind.Heartbeat, PooledBuffer.Rent(1)).ConfigureAwait(false);
         SpanReader reader = new(reply.Span);
         MembershipVersion version = new(reader.ReadInt64());
-
-        // Version 0.7.0 does not send its clock.
-        if (reader.Remaining >= sizeof(long))
-            SiloClock.Of(time).NotePeer(silo, askedAtMs, reader.ReadInt64());
+        SiloClock.Of(time).NotePeer(silo, askedAtMs, reader.ReadInt64());
         reply.ReleaseReceived();
         return version;
     }

@@ -7,7 +7,6 @@ using Grid.Replication.Takeover;
 using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 using Grid.Silo.Membership;
-using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
 using Microsoft.Extensions.Logging;
 
@@ -20,7 +19,6 @@ internal sealed partial class HandOverSender(
     IGridSiloServiceClient silos,
     IGrainFactory grains,
     SiloMembership membership,
-    SiloFactsCache siloFacts,
     ShardPolls polls,
     PrimaryHints hints,
     ShardSupervisor supervisor,
@@ -45,7 +43,7 @@ internal sealed partial class HandOverSender(
         // The check has the shorter timeout, so a paused receiver holds up the other handovers only for that.
         if (await CheckAsync(shard, silo) is { } problem)
             return problem;
-        bool isReady = !CanPrepare(silo) || await NotifyAsync(shard, silo, there => there.PrepareTakeoverAsync(shard), PreparationTime);
+        bool isReady = await NotifyAsync(shard, silo, there => there.PrepareTakeoverAsync(shard), PreparationTime);
         return isReady ? null : await CheckAsync(shard, silo);
     }
 
@@ -75,13 +73,11 @@ internal sealed partial class HandOverSender(
         return answer.Exists && answer.State == (int)CopyState.Complete ? null : $"silo {silo} has no complete copy of shard {shard}";
     }
 
-    private bool CanPrepare(string silo) => siloFacts.Find(silo) is { Protocol: >= SiloProtocol.PreparedTakeovers };
-
     /// <summary>The report needs the copy's lock, and so follows the end of the term.</summary>
     private async Task StartTakeoverAsync(int shard, string silo)
     {
         CopyPoll report = CopyReports.Poll(host, shard);
-        if (!CanPrepare(silo) || !await NotifyAsync(shard, silo, there => there.TakeOverAsync(shard, report), ReceiverTime))
+        if (!await NotifyAsync(shard, silo, there => there.TakeOverAsync(shard, report), ReceiverTime))
             supervisor.Wake(shard);
     }
 

@@ -50,7 +50,7 @@ public sealed class ClusterInfoCallsTests
 
         GridException error = await Assert.ThrowsAsync<GridUnavailableException>(async () => await _calls.GetAsync());
 
-        Assert.Contains("runs Grid 0.5.0, but this client needs 0.6.0", error.Message, StringComparison.Ordinal);
+        Assert.Contains("runs Grid 0.5.0, but this client needs 0.8.0", error.Message, StringComparison.Ordinal);
         Assert.False(error.IsOutage);
         Assert.Equal(0, _gateway.Requests);
     }

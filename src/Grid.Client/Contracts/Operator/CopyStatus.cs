@@ -88,9 +88,9 @@ public sealed record CopyDigest
     /// <summary>The reason why there is no digest, or null if there is one.</summary>
     [Id(6)] public string? Problem { get; init; }
 
-    /// <summary>The digest of the copy's client sessions, or empty if silos of different versions cannot compare theirs.</summary>
+    /// <summary>The digest of the copy's client sessions, or empty if there is none.</summary>
     [Id(7)] public string Sessions { get; init; } = "";
 
-    /// <summary>The digest of the sessions without their records, or null from a silo before version 0.7.0.</summary>
+    /// <summary>The digest of the sessions without their records, or null if there is a <see cref="Problem"/>.</summary>
     [Id(8)] internal string? SessionMarkers { get; init; }
 }

@@ -14,8 +14,7 @@ internal sealed partial class OutdatedSilos(IClusterMembershipService cluster, S
     private readonly ConcurrentDictionary<string, bool> _removing = new(StringComparer.Ordinal);
 
     /// <summary>Returns whether a silo's own report is of a release before <see cref="OldestVersion"/>.</summary>
-    /// <remarks>Versions 0.6.0 and 0.7.0 state no <see cref="SiloProtocol"/>. Only this flag separates them from older ones.</remarks>
-    public static bool IsOutdated(in SiloFacts report) => report.Protocol == 0 && report.Slowness is not { RedirectsClients: true };
+    public static bool IsOutdated(in SiloFacts report) => report.Protocol < SiloProtocol.Oldest;
 
     /// <summary>Fails this silo's start if a member of the cluster is outdated.</summary>
     /// <exception cref="OrleansConfigurationException">The member is outdated.</exception>
@@ -29,7 +28,7 @@ internal sealed partial class OutdatedSilos(IClusterMembershipService cluster, S
             + "all silos and start this version on their data directories.");
     }
 
-    /// <summary>Declares an outdated silo dead, because it has no check of its own. After a failure, the next poll retries.</summary>
+    /// <summary>Declares an outdated silo dead, because it does not stop by itself. After a failure, the next poll retries.</summary>
     public async Task RemoveAsync(string silo)
     {
         // While this silo is joining, it is the one that must stop.

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Grid.Client.Contracts;
-using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Node.Primaries;
@@ -79,7 +78,6 @@ internal sealed partial class SiloFactsCache(
             {
                 Suspensions = SuspensionFacts.From(membership.Current.Suspensions),
                 IsDebugged = Debugger.IsAttached,
-                SupportedFormatLevel = FormatLevels.Current,
                 Slowness = role.Demotion,
                 Tenure = (int)role.Tenure,
                 IsDiskFailing = disk.Trouble is not null,
@@ -101,7 +99,7 @@ internal sealed partial class SiloFactsCache(
 
     /// <inheritdoc/>
     public bool HasDisks =>
-        membership.Current.Data.Active.Any(silo => Find(silo) is not { IsOnDisk: false, Returns: false, IsDiskFailing: false });
+        membership.Current.Data.Active.Any(silo => Find(silo) is not { IsOnDisk: false, IsDiskFailing: false });
 
     /// <summary>Whether this silo's copies are on disk and therefore survive a restart.</summary>
     public bool IsOnDisk => disk is { IsKept: true, Trouble: null };
