@@ -3,10 +3,11 @@ namespace Grid.Client.Contracts;
 /// <summary>
 /// Raises the cluster's format level. It has the grain type of <see cref="IGridManagementGrain"/>, so the same key reaches the same silo.
 /// </summary>
+/// <remarks>Only clients of version 0.8.0 call it, if they connect to a silo that is starting.</remarks>
 [Alias("Grid.IFormatLevelGrain")]
 internal interface IFormatLevelGrain : IGrainWithIntegerKey
 {
-    /// <summary>Raises the level to at least <paramref name="level"/> and notifies the silos.</summary>
+    /// <summary>Raises the level to at least <paramref name="level"/>.</summary>
     /// <returns>Null on success.</returns>
     [Alias("RaiseFormatLevel")]
     Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level);

@@ -27,11 +27,9 @@ public sealed record ClusterInfo(
     [Id(4)]
     public bool HasUsers { get; init; }
 
-    /// <summary>The highest format level that the responding silo supports, or 0 if it predates format levels.</summary>
-    [Id(5)]
-    internal int SupportedFormatLevel { get; init; }
+    // Version 0.8.0 sends field 5.
 
-    /// <summary>The format level that a client can use without asking for it, or 0.</summary>
+    /// <summary>The cluster's format level, or 0 while the silo starts. A client of version 0.8.0 checks it.</summary>
     [Id(6)]
     internal int FormatLevel { get; init; }
 
@@ -43,7 +41,7 @@ public sealed record ClusterInfo(
     [Id(8)]
     internal string[]? SingleShardKeyspaces { get; init; }
 
-    /// <summary>The prefix rules by keyspace, or null if there are none. Clients before version 0.4.0 ignore them.</summary>
+    /// <summary>The prefix rules by keyspace, or null if there are none.</summary>
     [Id(9)]
     internal Dictionary<string, string>? PrefixRules { get; init; }
 

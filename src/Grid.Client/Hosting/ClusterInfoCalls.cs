@@ -1,7 +1,6 @@
 using Grid.Client.Compatibility;
 using Grid.Client.Contracts;
 using Grid.Client.Routes;
-using Grid.Formats.Operations;
 
 namespace Grid.Client.Hosting;
 
@@ -11,22 +10,14 @@ namespace Grid.Client.Hosting;
 /// <param name="watch">Fails the calls whose silo is gone, or null to leave that to Orleans.</param>
 internal sealed class ClusterInfoCalls(IGrainFactory grains, ICallWatch? watch = null) : IClusterInfoSource
 {
-    /// <exception cref="GridUnavailableException">The silos are too old, or the format level could not be raised.</exception>
+    /// <exception cref="GridUnavailableException">The silos are too old.</exception>
     public ValueTask<ClusterInfo> GetAsync() => watch is null ? DescribeAsync() : watch.CallAsync(DescribeAsync);
 
     private async ValueTask<ClusterInfo> DescribeAsync()
     {
         ClusterInfo info = await grains.GetGrain<IGridManagementGrain>(0).GetClusterInfo().ConfigureAwait(false);
-        if (SupportedSilos.FindProblem(info) is { } problem)
-            throw new GridUnavailableException($"The cluster can't be used, because {problem}") { IsPermanent = true };
-
-        // Silos before version 0.8.0 raise the level only on request.
-        if (info.FormatLevel >= FormatLevels.Current)
-            return info;
-        FormatLevelRefusal? refusal =
-            await grains.GetGrain<IFormatLevelGrain>(0).RaiseFormatLevelAsync(FormatLevels.Current).ConfigureAwait(false);
-        return refusal is null
-            ? info
-            : throw new GridUnavailableException($"This client needs format level {FormatLevels.Current}, but {refusal.Reason}.");
+        return SupportedSilos.FindProblem(info) is { } problem
+            ? throw new GridUnavailableException($"The cluster can't be used, because {problem}") { IsPermanent = true }
+            : info;
     }
 }

@@ -52,10 +52,6 @@ internal static class ResultErrors
                 $"Run `grid status` to see the copies. {nameof(Durability)}.{nameof(Durability.Replicated)} needs only one working disk, " +
                 "or none in a cluster without data directories.")
             { Shard = shard, Keyspace = operation.Keyspace },
-            OperationStatus.FormatLevelTooLow => new GridUnavailableException(
-                $"{operation.Kind} on {where} was not executed, because the shard's silo does not have the format level for commands yet. " +
-                "Retry the operation.")
-            { Shard = shard, Keyspace = operation.Keyspace },
             OperationStatus.Indeterminate when result.HasValue => new GridIndeterminateException(
                 $"{operation.Kind} on {where} may have taken effect, because {Encoding.UTF8.GetString(result.Value)}. " +
                 "Flush the keyspace and read the entry before retrying.")

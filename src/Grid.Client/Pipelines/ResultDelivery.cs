@@ -24,9 +24,6 @@ internal static class ResultDelivery
                     continue;
                 }
 
-                // Silos of an earlier version have re-created the cluster. The check raises its level.
-                if (result.Status == OperationStatus.FormatLevelTooLow)
-                    dispatcher.Cluster.ScheduleCheck(isSure: true);
                 BatchEntry entry = batch.Entries[i];
                 dispatcher.NoteOffer(entry.Operation, result);
                 if (entry.Operation is { } operation && operation.Accept(entry.Index, shard, result))

@@ -172,10 +172,7 @@ public enum OperationStatus : byte
     /// </summary>
     RoutingChanged = 12,
 
-    /// <summary>
-    /// The operation is a command or follows one in its batch, and the silo's format level does not allow commands; nothing was changed.
-    /// </summary>
-    FormatLevelTooLow = 13,
+    // Status 13 is retired.
 }
 
 /// <summary>The outcome of a batch as a whole.</summary>

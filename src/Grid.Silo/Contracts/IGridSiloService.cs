@@ -146,7 +146,7 @@ internal interface IGridSiloService : IGrainService
     [Alias("LearnKeyspaces")]
     ValueTask LearnKeyspacesAsync();
 
-    /// <summary>Makes a silo before version 0.8.0 adopt the cluster's format level. A later one always has it.</summary>
+    /// <summary>Does nothing. A silo of version 0.8.0 calls it after it has raised the format level of stored metadata.</summary>
     [Alias("AdoptFormatLevel")]
     ValueTask AdoptFormatLevelAsync(int level);
 

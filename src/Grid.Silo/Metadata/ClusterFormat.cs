@@ -11,7 +11,7 @@ namespace Grid.Silo.Metadata;
 /// It asks no other silo, because every member supports the level: this silo has not joined a cluster with an outdated one, and an
 /// outdated one that joins later is removed. A new cluster has the level from its first state on.
 /// </remarks>
-internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRoster roster, ILogger<ClusterFormat> logger)
+internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ILogger<ClusterFormat> logger)
 {
     private const int MaxAttempts = 10;
 
@@ -26,10 +26,10 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
     public Task RaiseAsync()
     {
         lock (_lock)
-            return _raising is null or { IsFaulted: true } or { IsCanceled: true } ? _raising = Task.Run(RaiseAndAnnounceAsync) : _raising;
+            return _raising is null or { IsFaulted: true } or { IsCanceled: true } ? _raising = Task.Run(StoreLevelAsync) : _raising;
     }
 
-    /// <summary>Raises the level for a client.</summary>
+    /// <summary>Raises the level for a client of version 0.8.0.</summary>
     /// <returns>Null if the cluster has the level.</returns>
     public async Task<FormatLevelRefusal?> TryRaiseAsync()
     {
@@ -45,7 +45,7 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
         }
     }
 
-    private async Task RaiseAndAnnounceAsync()
+    private async Task StoreLevelAsync()
     {
         if (bootstrap.Known is { FormatLevel: >= FormatLevels.Current })
             return;
@@ -70,7 +70,6 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
         }
 
         LogRaised(FormatLevels.Current);
-        await roster.AnnounceLevelAsync(FormatLevels.Current);
     }
 
     [LoggerMessage(EventId = 2240, Level = LogLevel.Information,

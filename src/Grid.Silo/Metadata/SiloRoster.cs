@@ -1,4 +1,3 @@
-using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
 
 namespace Grid.Silo.Metadata;
@@ -19,16 +18,11 @@ internal interface ISiloRoster
     /// to the cluster metadata that completed before this call.
     /// </summary>
     Task<RosterSilo[]> ReadAsync();
-
-    /// <summary>Asks the reachable silos to adopt a format level. The others find it in the store.</summary>
-    Task AnnounceLevelAsync(int level);
 }
 
 /// <inheritdoc/>
-internal sealed class SiloRoster(IMembershipTable table, SiloMembership membership, IGridSiloServiceClient silos) : ISiloRoster
+internal sealed class SiloRoster(IMembershipTable table, SiloMembership membership) : ISiloRoster
 {
-    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
-
     /// <remarks>A refresh of Orleans' view would not do, because it can share a read that began earlier.</remarks>
     public async Task<RosterSilo[]> ReadAsync()
     {
@@ -40,10 +34,4 @@ internal sealed class SiloRoster(IMembershipTable table, SiloMembership membersh
             .Select(static row => new RosterSilo(row.SiloAddress.ToParsableString(), row.Status < SiloStatus.Active))
             .Where(silo => silo.Silo != membership.Local)];
     }
-
-    public Task AnnounceLevelAsync(int level) => silos.NotifyAllAsync(
-        membership.Current.Reachable.Where(silo => silo != membership.Local),
-        there => there.AdoptFormatLevelAsync(level),
-        ResponseTimeout,
-        static (_, _) => { });
 }

@@ -31,7 +31,6 @@ internal sealed class ManagementGrain(GridSettings settings, CallGate gate, Clus
         ClusterInfo info = new(options.ShardCount, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, Version)
         {
             HasUsers = gate.HasUsers,
-            SupportedFormatLevel = FormatLevels.Current,
             FormatLevel = format.IsRaised ? FormatLevels.Current : 0,
         };
         return new(info.With(options.Routing));

@@ -32,21 +32,6 @@ public sealed class AnotherClusterTests
     }
 
     [Fact]
-    public void A_client_raises_the_format_level_of_a_cluster_that_older_silos_have_created_again()
-    {
-        SimulatedCluster cluster = new(1, shards: 1);
-        IKeyspace<int, int> keyspace = cluster.Grid.GetKeyspace<int, int>("k");
-        cluster.Get(keyspace.SetAsync(0, 0));
-        cluster.Shards[0].LacksFormatLevel = true;
-
-        GridException refusal = Assert.Throws<GridUnavailableException>(() => cluster.Get(keyspace.SetAsync(0, 1)));
-        cluster.Run(10);
-
-        Assert.Contains("format level", refusal.Message, StringComparison.Ordinal);
-        Assert.True(cluster.Get(keyspace.SetAsync(0, 2)).Applied);
-    }
-
-    [Fact]
     public void Calls_on_all_shards_and_scans_meet_the_new_ones()
     {
         SimulatedCluster cluster = new(1, shards: 4);

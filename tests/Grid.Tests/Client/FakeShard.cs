@@ -45,9 +45,6 @@ internal sealed class FakeShard(int number, TimeProvider time)
     /// <summary>Whether too few copies are in sync for replicated writes.</summary>
     public bool LacksReplicas { get; set; }
 
-    /// <summary>Whether the shard rejects writes, as a silo before version 0.8.0 rejects commands until the level is raised.</summary>
-    public bool LacksFormatLevel { get; set; }
-
     /// <summary>Whether the requests that arrive are executed but never answered.</summary>
     public bool DropsReplies { get; set; }
 
@@ -253,8 +250,6 @@ internal sealed class FakeShard(int number, TimeProvider time)
         // Like the real primary, after the lookup: a repeated write that was applied succeeds.
         if (keyspace == ChangedKeyspace && header.RoutingVersion == KeyspaceRouting.InitialVersion)
             return Status(OperationStatus.RoutingChanged);
-        if (LacksFormatLevel && operation.IsWrite)
-            return Status(OperationStatus.FormatLevelTooLow);
         if (LacksReplicas && operation.IsWrite && header.Durability == WriteDurability.Replicated)
             return Status(OperationStatus.NotEnoughReplicas);
         int before = Applied.Count + Clears.Count;

@@ -30,7 +30,7 @@ public sealed class FrontTransportTests
     {
         if (call.ReturnType == typeof(IGridManagementGrain))
         {
-            ClusterInfo info = new(1, 1, 1, "played") { FormatLevel = FormatLevels.Current };
+            ClusterInfo info = new(1, 1, 1, "played");
             return Played.Of<IGridManagementGrain>((_, _) => new ValueTask<ClusterInfo>(info));
         }
 

@@ -164,7 +164,7 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
     {
         if (call.ReturnType == typeof(IGridManagementGrain))
         {
-            ClusterInfo info = new(1, 1, 1, "test") { FormatLevel = FormatLevels.Current };
+            ClusterInfo info = new(1, 1, 1, "test");
             return Played.Of<IGridManagementGrain>((_, _) => new ValueTask<ClusterInfo>(info));
         }
 

@@ -90,12 +90,10 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
 
     public void Queue(IThreadPoolWorkItem work) => _work.Add(work);
 
-    /// <summary>Describes the cluster, and raises its format level as <see cref="ClusterInfoCalls"/> does.</summary>
     public ValueTask<ClusterInfo> GetAsync()
     {
         if (!IsReachable)
             throw new TimeoutException("The cluster is unreachable.");
-        Array.ForEach(Shards, static shard => shard.LacksFormatLevel = false);
         return new(new ClusterInfo(Shards.Length, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "fake")
         {
             SingleShardKeyspaces = SingleShardKeyspace is null ? [] : [SingleShardKeyspace],

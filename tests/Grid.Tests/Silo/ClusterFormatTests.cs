@@ -22,7 +22,6 @@ public sealed class ClusterFormatTests : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("grid-level-").FullName;
     private readonly LosingStorage _storage = new() { Value = Initial };
     private readonly FakeTimeProvider _time = new();
-    private readonly Roster _roster = new();
     private readonly List<ServiceProvider> _silos = [];
 
     private static ClusterState Initial => new() { ShardCount = 64, Bootstrapped = true, ServiceId = "s", ClusterId = "c", Founding = "f" };
@@ -54,7 +53,6 @@ public sealed class ClusterFormatTests : IDisposable
         await format.RaiseAsync();
 
         Assert.True(format.IsRaised);
-        Assert.Equal([FormatLevels.Current], _roster.Announced);
         Assert.Equal((FormatLevels.Current, 64, "f", "done"), (Stored.FormatLevel, Stored.ShardCount, Stored.Founding, Stored.InitialRestore));
         Assert.Equal("c (format level 4: this silo is too old; upgrade it to Grid 0.4.0 or later)", Stored.ClusterId);
         byte[] fence = await File.ReadAllBytesAsync(Fence, Token);
@@ -77,16 +75,14 @@ public sealed class ClusterFormatTests : IDisposable
     }
 
     [Fact]
-    public async Task A_cluster_that_has_the_level_is_neither_written_nor_notified()
+    public async Task A_cluster_that_has_the_level_is_not_written()
     {
         await FormatOf(await StartAsync(hasDisk: false)).RaiseAsync();
         string tag = _storage.Tag;
-        _roster.Announced.Clear();
 
         Assert.Null(await FormatOf(await StartAsync()).TryRaiseAsync());
 
         Assert.Equal(tag, _storage.Tag);
-        Assert.Empty(_roster.Announced);
     }
 
     [Fact]
@@ -168,23 +164,10 @@ public sealed class ClusterFormatTests : IDisposable
             .AddSingleton(options).AddSingleton(new EventRing("127.0.0.1:1@1", _time)).AddSingleton<TimeProvider>(_time)
             .AddSingleton<IClusterMembershipService>(members).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton<SiloMembership>()
             .AddSingleton<FailureReporter>().AddSingleton<ShardRecordStore>().AddSingleton<DevelopmentTable>().AddSingleton<PagePool>()
-            .AddSingleton(NodeServices.CreateCopies).AddSingleton<GridSettings>().AddSingleton<ClusterBootstrap>().AddSingleton<ISiloRoster>(_roster).AddSingleton<ClusterFormat>()
+            .AddSingleton(NodeServices.CreateCopies).AddSingleton<GridSettings>().AddSingleton<ClusterBootstrap>().AddSingleton<ClusterFormat>()
             .BuildServiceProvider();
         _silos.Add(services);
         await services.GetRequiredService<ClusterBootstrap>().CheckAsync();
         return services;
-    }
-
-    private sealed class Roster : ISiloRoster
-    {
-        public List<int> Announced { get; } = [];
-
-        public Task<RosterSilo[]> ReadAsync() => Task.FromResult<RosterSilo[]>([]);
-
-        public Task AnnounceLevelAsync(int level)
-        {
-            Announced.Add(level);
-            return Task.CompletedTask;
-        }
     }
 }
