@@ -56,15 +56,15 @@ public sealed record FrontInfo(
     [Id(4)]
     public string? BundleAddress { get; init; }
 
-    /// <summary>The number of the silo's lanes, for each of which a client opens a connection. It is 0 before version 0.5.0.</summary>
+    /// <summary>The number of the silo's lanes, for each of which a client opens a connection.</summary>
     [Id(5)]
     public int Lanes { get; init; }
 
-    /// <summary>Whether the silo accepts bundles of direct reads and queries, as it does from version 0.6.0 on.</summary>
+    /// <summary>Always true. Without it, a client of version 0.8.0 sends no bundles of direct reads and queries.</summary>
     [Id(6)]
     internal bool AcceptsReads { get; init; }
 
-    /// <summary>The zone and the readable replicas of each of <see cref="Silos"/>. Null without zones, and before version 0.7.0.</summary>
+    /// <summary>The zone and the readable replicas of each of <see cref="Silos"/>. Null without zones.</summary>
     [Id(7)]
     internal SiloReplicas[]? Replicas { get; init; }
 }

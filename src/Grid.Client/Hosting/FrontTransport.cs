@@ -258,7 +258,7 @@ internal sealed class FrontTransport : IGridTransport
             new Lanes(connections.Length),
             lane => connections[lane].Current ?? _balanced?.Find(info.Silo),
             CreateChannel(_maxBundles),
-            info.AcceptsReads ? CreateChannel(maxInFlight: 1) : null);
+            CreateChannel(maxInFlight: 1));
         return new Front(key, info, connections, route);
 
         BundleChannel CreateChannel(int maxInFlight) => new(carrier, Router, maxInFlight, _work, _clock) { SendsInline = true };

@@ -80,8 +80,7 @@ internal sealed partial class PairListener(
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         (string to, string from) = PairFrames.ReadSilos(handshake.Text);
         string? problem = WhyRejected(handshake.Version, to, from);
-        Handshake response = Handshake.Response(
-            problem, Handshake.Queries, Handshake.Duplex, Handshake.Streams, Handshake.Lanes, Handshake.Parts);
+        Handshake response = Handshake.Response(problem, Handshake.SiloCapabilities);
         await context.Transport.Output.WriteAsync(response.ToBytes(), cancellation).ConfigureAwait(false);
         if (problem is not null)
         {

@@ -89,7 +89,7 @@ internal sealed partial class ClientListener(
         string? problem = WhyRejected(handshake);
         string identity = cluster.GetIdentity().Format();
         Handshake response = Handshake.Response(
-            problem, Handshake.Queries, Handshake.Lanes, Handshake.Parts, Handshake.SiloPrefix + membership.Local, identity);
+            problem, Handshake.ClientCapabilities, Handshake.SiloPrefix + membership.Local, identity);
         await context.Transport.Output.WriteAsync(response.ToBytes(), deadline.Token).ConfigureAwait(false);
         if (problem is null)
             await ReceiveAsync(context).ConfigureAwait(false);

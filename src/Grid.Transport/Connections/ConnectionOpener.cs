@@ -13,7 +13,7 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
 {
     private readonly TaskCompletionSource<RequestConnection> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Creates the handler of the silo's requests, if the silo offers a duplex connection. Null to accept no requests.</summary>
+    /// <summary>Creates the handler of the silo's requests, which makes the connection duplex. Null to accept no requests.</summary>
     public Func<ConnectionContext, ServedConnection>? Serve { get; init; }
 
     /// <inheritdoc cref="RequestConnection.IsFallback"/>
@@ -61,12 +61,11 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
             throw new IOException($"The silo at {context.RemoteEndPoint} rejected the connection: {response.Text}");
         Verify?.Invoke(response);
         if (Lane is { } lane)
-            await JoinLaneAsync(context, lane, response).ConfigureAwait(false);
+            await JoinLaneAsync(context, lane).ConfigureAwait(false);
         (context as SocketConnection)?.ReadInline();
-        if (Serve is not null && response.Offers(Handshake.Duplex))
+        if (Serve is not null)
         {
             ServedConnection served = Serve(context);
-            served.PeerAcceptsParts = response.Offers(Handshake.Parts);
             _opened.TrySetResult(served.MakeDuplex(time, isOpener: true));
             await served.RunAsync().ConfigureAwait(false);
             return;
@@ -75,7 +74,6 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
         RequestConnection connection = new(context.Transport, work, time)
         {
             Silo = response.FindSilo(),
-            AcceptsParts = response.Offers(Handshake.Parts),
             IsFallback = IsFallback,
             Socket = context as SocketConnection,
         };
@@ -84,11 +82,9 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
         await connection.Ended.ConfigureAwait(false);
     }
 
-    private async Task JoinLaneAsync(ConnectionContext context, int lane, Handshake response)
+    private async Task JoinLaneAsync(ConnectionContext context, int lane)
     {
         (context as SocketConnection)?.MoveToLane(lane);
-        if (!response.Offers(Handshake.Lanes))
-            return;
         byte[] frame = new byte[Frame.HeaderBytes];
         Frame.WriteHeader(frame, FrameKind.Lane, lane, payloadBytes: 0);
         await context.Transport.Output.WriteAsync(frame, cancellation).ConfigureAwait(false);

@@ -17,20 +17,11 @@ public readonly record struct Handshake(byte Version, bool IsRejected, string Te
     /// <summary>The version of the frames. A peer with another version is rejected and uses Orleans calls instead.</summary>
     public const byte CurrentVersion = 4;
 
-    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Query"/>. Version 0.5.0 checks it.</summary>
-    public const string Queries = "queries";
+    /// <summary>The frames that a silo lists in its response to a client. Only version 0.8.0 checks them.</summary>
+    public const string ClientCapabilities = "lanes parts";
 
-    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.StreamItem"/>. Version 0.5.0 checks it.</summary>
-    public const string Streams = "streams";
-
-    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Duplex"/>.</summary>
-    public const string Duplex = "duplex";
-
-    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Lane"/>.</summary>
-    public const string Lanes = "lanes";
-
-    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.BatchPart"/>.</summary>
-    public const string Parts = "parts";
+    /// <summary>The frames that a silo lists in its response to another silo. Only version 0.8.0 checks them.</summary>
+    public const string SiloCapabilities = "duplex lanes parts";
 
     /// <summary>The text of a client that cannot choose the silo, because it connects through a load balancer.</summary>
     public const string AnySilo = "*";
@@ -76,9 +67,6 @@ public readonly record struct Handshake(byte Version, bool IsRejected, string Te
         input.AdvanceTo(text.End);
         return handshake;
     }
-
-    /// <summary>Returns whether a response that accepts a connection lists a capability.</summary>
-    public bool Offers(string capability) => Text.Split(' ').Contains(capability);
 
     /// <summary>Returns the silo that a response names, or null.</summary>
     public string? FindSilo() =>

@@ -59,9 +59,6 @@ public sealed class RequestConnection : IRequestChannel, IReadChannel
     /// <summary>Gets whether the connection accepts requests.</summary>
     public bool IsOpen => !_requests.IsClosed && !_isLeaving;
 
-    /// <summary>Gets whether the silo accepts <see cref="FrameKind.BatchPart"/>. Version 0.5.0 would close the connection.</summary>
-    public bool AcceptsParts { get; init; }
-
     /// <summary>Gets the silo that the handshake has named, or null.</summary>
     public string? Silo { get; init; }
 
@@ -106,7 +103,7 @@ public sealed class RequestConnection : IRequestChannel, IReadChannel
         bool isSmall = request.Length < Frame.LargeBatchBytes;
         if (isSmall && !_batches.MustWait(shard))
             return TrySend(FrameKind.Batch, request, receiver, inline);
-        bool fits = isSmall || (AcceptsParts && request.Length <= PartAssembler.MaxBatchBytes);
+        bool fits = request.Length <= PartAssembler.MaxBatchBytes;
         return fits && !_isLeaving && _batches.TrySend(new QueuedRequest(FrameKind.Batch, shard, request, receiver));
     }
 

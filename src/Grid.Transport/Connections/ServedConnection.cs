@@ -26,7 +26,7 @@ public abstract class ServedConnection
     /// <summary>The number of reads in a row after which a busy connection yields its thread to other work.</summary>
     private const int MaxReadsInRow = 16;
 
-    /// <summary>The bit in the id of a <see cref="FrameKind.Duplex"/> frame by which the opener offers to accept parts.</summary>
+    /// <summary>The id of a <see cref="FrameKind.Duplex"/> frame. Without it, version 0.8.0 sends no batch parts.</summary>
     private const int PartsFlag = 1;
 
     private readonly IDuplexPipe _pipe;
@@ -48,9 +48,6 @@ public abstract class ServedConnection
         _writer = new FrameWriter(pipe.Output, work, abort);
     }
 
-    /// <summary>Sets whether the other side of a duplex connection accepts <see cref="FrameKind.BatchPart"/>.</summary>
-    internal bool PeerAcceptsParts { private get; set; }
-
     /// <summary>
     /// Gets whether requests with large replies must be rejected. A duplex connection never stops reading, because both sides could then
     /// wait for each other.
@@ -67,7 +64,7 @@ public abstract class ServedConnection
     {
         if (_requests is not null)
             throw new InvalidDataException("The connection is already duplex.");
-        _requests = new RequestConnection(_pipe, _writer, _work, time) { AcceptsParts = PeerAcceptsParts, IsDuplex = true };
+        _requests = new RequestConnection(_pipe, _writer, _work, time) { IsDuplex = true };
         if (isOpener)
             Schedule(_writer.Append(FrameKind.Duplex, PartsFlag, []));
         return _requests;
@@ -162,8 +159,6 @@ public abstract class ServedConnection
             {
                 while ((hasCapacity = _requests is not null || _writer.WaitingBytes < MaxWaitingBytes) && reader.TryRead(out Frame frame))
                 {
-                    if (frame.Kind == FrameKind.Duplex)
-                        PeerAcceptsParts = (frame.Id & PartsFlag) != 0;
                     if (frame.Kind == FrameKind.Ping)
                         Schedule(_writer.Append(FrameKind.Pong, 0, []));
                     else if (_requests is not null && frame.IsForCaller)

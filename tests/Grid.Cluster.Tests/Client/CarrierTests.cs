@@ -86,7 +86,7 @@ public sealed class CarrierTests
         foreach (IHost silo in new[] { first, second })
         {
             await Until.TrueAsync("the silo can send parts", () =>
-                (RouterOf(silo).FindConnection(0) ?? RouterOf(silo).FindConnection(1)) is { IsDuplex: true, AcceptsParts: true });
+                (RouterOf(silo).FindConnection(0) ?? RouterOf(silo).FindConnection(1)) is { IsDuplex: true });
             await SetLargeValuesAsync(EmbeddedHost.GridOf(silo).GetKeyspace<int, string>("orders"));
         }
 

@@ -36,7 +36,7 @@ public sealed class ResendTests : IClusterInfoSource, IShardTransport, IAsyncDis
         (DuplexPipe clientEnd, DuplexPipe siloEnd) = DuplexPipe.CreateInMemory(ScriptedSilo.Inline);
         _silo = new ScriptedSilo(siloEnd, _work, (_, id, payload) => _frames.Enqueue((id, payload.ToArray())));
         _ = _silo.RunAsync();
-        _connection = new RequestConnection(clientEnd, _work, _time) { AcceptsParts = true };
+        _connection = new RequestConnection(clientEnd, _work, _time);
         _connection.Start();
         ShardRouter router = new(this, new RouteTable { Routes = [_connection] });
         OperationDispatcher dispatcher = new(new GridClientOptions(), router, this, _time, _work, new Random(1));

@@ -2,7 +2,6 @@ using Grid.Node.Pairs;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Frames;
-using Microsoft.AspNetCore.Connections;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -70,20 +69,6 @@ public sealed class DuplexConnectionTests : IDisposable
         Assert.Equal((1, 1), (_lower.Network.Tries, _higher.Network.Tries));
     }
 
-    [Fact]
-    public async Task With_a_silo_that_does_not_offer_duplex_connections_each_side_uses_its_own()
-    {
-        _lower.Network.Port = AcceptAsOlderVersionAsync;
-        await ConnectAsync(_lower, _higher);
-        RequestConnection up = await ReplicateAsync(_lower, _higher);
-        Assert.Null(_higher.Connections.Find(_lower.Name));
-
-        await ConnectAsync(_higher, _lower);
-        await ReplicateAsync(_higher, _lower);
-        Assert.Same(up, await ReplicateAsync(_lower, _higher));
-        Assert.Equal((1, 1), (_lower.Network.Tries, _higher.Network.Tries));
-    }
-
     [Theory]
     [InlineData(4, 4)]
     [InlineData(4, 1)]
@@ -117,13 +102,5 @@ public sealed class DuplexConnectionTests : IDisposable
         PairFrames.ReadAnswer((await reply.Task.WaitAsync(Limit, Ending)).Span, results);
         Assert.Equal([7], results.Absent.ToArray());
         return connection;
-    }
-
-    /// <summary>Like version 0.3.0, this end would close the connection on a <see cref="FrameKind.Duplex"/> frame.</summary>
-    private async Task AcceptAsOlderVersionAsync(ConnectionContext context)
-    {
-        await Handshake.ReadAsync(context.Transport.Input, Ending);
-        await context.Transport.Output.WriteAsync(Handshake.Response(null, Handshake.Queries).ToBytes(), Ending);
-        await _higher.Listener.Serve(_lower.Name, context).RunAsync();
     }
 }

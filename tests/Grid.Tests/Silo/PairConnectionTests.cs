@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using System.IO.Pipelines;
 using Grid.Client.Contracts;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -105,13 +106,7 @@ public sealed class PairConnectionTests : IDisposable
     [Fact]
     public async Task Items_in_flight_are_resent_as_a_call_when_the_connection_ends()
     {
-        _peers.Port = async context =>
-        {
-            await Handshake.ReadAsync(context.Transport.Input, Ending);
-            await context.Transport.Output.WriteAsync(Handshake.Response(null).ToBytes(), Ending);
-            System.IO.Pipelines.ReadResult read = await context.Transport.Input.ReadAtLeastAsync(Frame.HeaderBytes, Ending);
-            context.Transport.Input.AdvanceTo(read.Buffer.End);
-        };
+        _peers.Port = context => ReadFirstRequestAsync(context.Transport);
         await ConnectAsync();
         CommandLink link = _sender.Open(Other, 5, static reason => Assert.Fail(reason));
         Send(link);
@@ -214,15 +209,12 @@ public sealed class PairConnectionTests : IDisposable
         TaskCompletionSource waits = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _peers.Port = async context =>
         {
-            await Handshake.ReadAsync(context.Transport.Input, Ending);
-            await context.Transport.Output.WriteAsync(Handshake.Response(null).ToBytes(), Ending);
-            System.IO.Pipelines.ReadResult read = await context.Transport.Input.ReadAtLeastAsync(Frame.HeaderBytes, Ending);
-            context.Transport.Input.AdvanceTo(read.Buffer.End);
+            await ReadFirstRequestAsync(context.Transport);
             byte[] answer = new byte[Frame.HeaderBytes];
             Frame.WriteHeader(answer, FrameKind.Fault, 0, 0);
             await waits.Task;
             Volatile.Write(ref answering, Environment.CurrentManagedThreadId);
-            ValueTask<System.IO.Pipelines.FlushResult> written = context.Transport.Output.WriteAsync(answer, Ending);
+            ValueTask<FlushResult> written = context.Transport.Output.WriteAsync(answer, Ending);
             Volatile.Write(ref answering, 0);
             await written;
         };
@@ -287,6 +279,19 @@ public sealed class PairConnectionTests : IDisposable
             PairFrames.ReadAnswer((await reply.Task.WaitAsync(Limit, Ending)).Span, answer);
             Assert.Equal([(1, before + 2L), (2, before + 3L)], answer.Acknowledgements.ToArray().Select(static one => (one.Shard, one.Offset)));
             Assert.Equal([3], answer.Absent.ToArray());
+        }
+    }
+
+    /// <summary>Accepts a connection, and reads up to the first frame that is not part of its setup.</summary>
+    private static async Task ReadFirstRequestAsync(IDuplexPipe pipe)
+    {
+        await Handshake.ReadAsync(pipe.Input, Ending);
+        await pipe.Output.WriteAsync(Handshake.Response(null).ToBytes(), Ending);
+        for (FrameKind kind = FrameKind.Lane; kind is FrameKind.Lane or FrameKind.Duplex;)
+        {
+            ReadResult read = await pipe.Input.ReadAtLeastAsync(Frame.HeaderBytes, Ending);
+            kind = (FrameKind)read.Buffer.Slice(sizeof(int)).FirstSpan[0];
+            pipe.Input.AdvanceTo(read.Buffer.GetPosition(Frame.HeaderBytes));
         }
     }
 

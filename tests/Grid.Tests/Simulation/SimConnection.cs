@@ -17,7 +17,7 @@ internal sealed class SimConnection(IDuplexPipe pipe, SimSilo silo)
     {
         SimSocket socket = new(from, to);
         socket.Serve(new SimConnection(socket.ServerEnd, to));
-        RequestConnection client = new(socket.ClientEnd, scheduler, scheduler) { AcceptsParts = true };
+        RequestConnection client = new(socket.ClientEnd, scheduler, scheduler);
         client.Start();
         return client;
     }

@@ -24,7 +24,7 @@ public sealed class BatchPartTests
         (DuplexPipe clientEnd, DuplexPipe siloEnd) = DuplexPipe.CreateInMemory(ScriptedSilo.Inline);
         _silo = new ScriptedSilo(siloEnd, _work, (_, id, request) => _received.Enqueue((id, request.ToArray())));
         _ = _silo.RunAsync();
-        _connection = new RequestConnection(clientEnd, _work, _time) { AcceptsParts = true };
+        _connection = new RequestConnection(clientEnd, _work, _time);
         _connection.Start();
     }
 

@@ -83,7 +83,7 @@ internal sealed class LimitedRoutes : IShardTransport
         LimitedSocket requests = new(Up, silo);
         LimitedSocket replies = new(Down, null);
         _ = new SimConnection(new DuplexPipe(requests.Output, replies), silo).RunAsync();
-        RequestConnection connection = new(new DuplexPipe(replies.Output, requests), _scheduler, _scheduler) { AcceptsParts = true };
+        RequestConnection connection = new(new DuplexPipe(replies.Output, requests), _scheduler, _scheduler);
         requests.IsClosed = () => connection.IsClosed;
         connection.Start();
         return connection;
