@@ -55,7 +55,7 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
         IIndexGrain grain = await FindAsync<IIndexGrain>(cancellation).ConfigureAwait(false);
         try
         {
-            byte[][] definitions = await ReadAsync(() => grain.GetIndexesAsync(keyspace, withUniqueness: true))
+            byte[][] definitions = await ReadAsync(() => grain.GetIndexesAsync(keyspace))
                 .WaitAsync(timeout, cancellation).ConfigureAwait(false);
             return [.. definitions.Select(static definition => IndexDefinition.Decode(definition))];
         }

@@ -37,6 +37,6 @@ internal readonly record struct PageToken(byte[] Position, int Returned)
     }
 
     /// <remarks>The text of a term leaves out defaults and time zones, which can differ between the processes that share a token.</remarks>
-    private static byte[] CheckOf(QueryBuilder query) => XxHash32.Hash(Level2Format.TryEncode(query.Build(), omitsFilter: true)
+    private static byte[] CheckOf(QueryBuilder query) => XxHash32.Hash(Level2Format.TryEncodeWithoutFilter(query.Build())
         ?? Encoding.UTF8.GetBytes($"{query.KeyPrefix} {query.KeySuffix} {string.Join(' ', query.Order)} {string.Join(' ', query.Selected)}"));
 }

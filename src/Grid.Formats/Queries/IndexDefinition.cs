@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using System.IO.Hashing;
 using Grid.Formats.Binary;
 
@@ -18,7 +17,7 @@ internal sealed record IndexDefinition(IReadOnlyList<Term> Columns)
     /// <summary>The maximum number of indexes of a keyspace.</summary>
     public const int MaxPerKeyspace = 16;
 
-    /// <summary>The first byte of a unique index. Earlier versions reject it as a number of columns.</summary>
+    /// <summary>The first byte of a unique index. No other definition starts with it.</summary>
     private const byte UniqueMarker = 0x55;
 
     /// <summary>The state if no two entries may have the same value, and otherwise null.</summary>
@@ -41,7 +40,7 @@ internal sealed record IndexDefinition(IReadOnlyList<Term> Columns)
     /// <summary>Identifies the index in a cursor, which is invalid for another definition with the same name.</summary>
     public string Identity => field ??= IsExtended ? $"{Name}#{XxHash3.HashToUInt64(EncodeColumns())}" : Name;
 
-    /// <summary>Decodes a definition of any format level, or of a listing.</summary>
+    /// <summary>Decodes a definition of any format level.</summary>
     /// <exception cref="MalformedException">The definition is invalid.</exception>
     public static IndexDefinition Decode(ReadOnlySpan<byte> bytes)
     {
@@ -50,12 +49,6 @@ internal sealed record IndexDefinition(IReadOnlyList<Term> Columns)
         bool isExtended = bytes.StartsWith(TermCodec.Marker);
         SpanReader reader = new(isExtended ? bytes[1..] : bytes);
         IndexDefinition index = new(isExtended ? new TermCodec().Read(ref reader, areColumns: true) : Level2Format.ReadColumns(ref reader));
-        if (!isExtended && index.Columns is [{ Field: { Type: FieldType.Text, EnumNames: [{ Value: TermCodec.Marker, Key: var listed }] } }]
-            && Base64.IsValid(listed) && Convert.FromBase64String(listed) is [TermCodec.Marker, ..] whole)
-        {
-            return Decode(whole);
-        }
-
         return index.IsValid && reader.Remaining == 0 ? index : throw new MalformedException("The index definition is invalid.");
     }
 
@@ -67,12 +60,6 @@ internal sealed record IndexDefinition(IReadOnlyList<Term> Columns)
         buffer.WriteByte(Unique.IsVerified ? (byte)1 : (byte)0);
         buffer.Write(EncodeColumns());
     });
-
-    /// <summary>Encodes the <see cref="Plain"/> definition for a client of any version.</summary>
-    /// <remarks>Version 0.2.0 needs only the name, so it gets a text member of that name, with the real definition as its enum name.</remarks>
-    public byte[] EncodeForListing() => !IsExtended ? EncodeColumns() : Level2Format.TryEncode(new IndexDefinition(
-        [Term.Member(
-            QueryField.Of(FieldType.Text, Name) with { EnumNames = [new(Convert.ToBase64String(EncodeColumns()), TermCodec.Marker)] })]))!;
 
     public bool Equals(IndexDefinition? other) => other is not null && Columns.SequenceEqual(other.Columns);
 

@@ -3,7 +3,7 @@ using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Queries;
 
-/// <summary>Converts between terms and the queries and index definitions of format level 2, which has only tests of members.</summary>
+/// <summary>The encoding of format level 2, which has only tests of members. Stored index definitions and continuation tokens use it.</summary>
 /// <remarks>
 /// A field of that level is <c>[type] [flags] [names] [enum names]</c>. An array field stands for its elements, and here for an
 /// <see cref="TermKind.Each"/> term. Such a field has no time zone, ignores the case of names, and is null or zero if it is missing.
@@ -18,24 +18,6 @@ internal sealed class Level2Format
     private readonly List<Term> _fields = [];
     private bool _isPossible = true;
     private int _nodes;
-    private long _characters;
-
-    /// <exception cref="MalformedException">The query is invalid or exceeds a limit.</exception>
-    public static Query ReadQuery(ref SpanReader reader)
-    {
-        Level2Format format = new();
-        for (int count = reader.ReadCount(Query.MaxFields, "members"); count > 0; count--)
-            format._fields.Add(ReadField(ref reader));
-        return new Query(format.ReadCondition(ref reader, depth: 1))
-        {
-            KeyPrefix = reader.ReadBytes().ToArray(),
-            KeySuffix = reader.ReadBytes().ToArray(),
-            Order = [.. ReadNumbers(ref reader).Select(number => new QueryOrder(format.ScalarAt(number >> 1), (number & 1) != 0))],
-            Output = (QueryOutput)reader.ReadByte(),
-            Selected = [.. ReadNumbers(ref reader).Select(format.ScalarAt)],
-            Aggregated = [.. ReadNumbers(ref reader).Select(format.ScalarAt)],
-        };
-    }
 
     /// <exception cref="MalformedException">A field is invalid.</exception>
     public static List<Term> ReadColumns(ref SpanReader reader)
@@ -46,13 +28,12 @@ internal sealed class Level2Format
         return columns;
     }
 
-    /// <summary>Returns the closest query of level 2, or null if there is none.</summary>
-    /// <param name="query">The query.</param>
-    /// <param name="omitsFilter">Whether to write only the fields of the filter, as the check of a continuation token needs.</param>
-    public static byte[]? TryEncode(Query query, bool omitsFilter = false)
+    /// <summary>Returns the bytes that a continuation token checks, or null if level 2 cannot express the query.</summary>
+    /// <remarks>They have the fields of the filter, but not its conditions. Applications store tokens, so the bytes must not change.</remarks>
+    public static byte[]? TryEncodeWithoutFilter(Query query)
     {
         Level2Format format = new();
-        byte[] filter = QueryParts.Encode(buffer => format.WriteCondition(buffer, query.Filter, depth: 1));
+        format.AddFieldsOf(query.Filter, depth: 1);
         int[] order = [.. query.Order.Select(level => (format.Add(level.Term) << 1) | (level.IsDescending ? 1 : 0))];
         int[] selected = [.. query.Selected.Select(term => format.Add(term))];
         int[] aggregated = [.. query.Aggregated.Select(term => format.Add(term))];
@@ -62,7 +43,7 @@ internal sealed class Level2Format
         {
             buffer.WriteVarInt(format._fields.Count);
             format.WriteFields(buffer);
-            buffer.Write(omitsFilter ? [(byte)TermKind.And, 0] : filter);
+            buffer.Write([(byte)TermKind.And, 0]);
             buffer.WriteBytes(query.KeyPrefix);
             buffer.WriteBytes(query.KeySuffix);
             WriteNumbers(buffer, order);
@@ -97,14 +78,6 @@ internal sealed class Level2Format
                 TermKind.Each, Term.Member(new QueryField(path, FieldType.Json)), Term.True, Term.Member(field with { Path = [] }, scope: 1));
     }
 
-    private static int[] ReadNumbers(ref SpanReader reader)
-    {
-        int[] numbers = new int[reader.ReadCount(Query.MaxFields, "members")];
-        for (int i = 0; i < numbers.Length; i++)
-            numbers[i] = reader.ReadVarInt();
-        return numbers;
-    }
-
     private static void WriteNumbers(PooledBuffer buffer, int[] numbers)
     {
         buffer.WriteVarInt(numbers.Length);
@@ -112,42 +85,13 @@ internal sealed class Level2Format
             buffer.WriteVarInt(number);
     }
 
-    private Term ScalarAt(int number) =>
-        _fields.ElementAtOrDefault(number) is { Kind: TermKind.Member } member ? member : throw Query.Invalid();
-
-    private Term ReadCondition(ref SpanReader reader, int depth)
-    {
-        if (depth > MaxDepth || ++_nodes > MaxNodes)
-            throw new MalformedException($"A predicate can have at most {MaxNodes} parts, nested at most {MaxDepth} deep.");
-        var kind = (TermKind)reader.ReadByte();
-        if (kind is TermKind.And or TermKind.Or or TermKind.Not)
-        {
-            var operands = new Term[reader.ReadCount(MaxNodes, "parts in a predicate")];
-            for (int i = 0; i < operands.Length; i++)
-                operands[i] = ReadCondition(ref reader, depth + 1);
-            return kind != TermKind.Not ? Term.Combine(kind, operands)
-                : operands is [var operand] ? Term.Not(operand)
-                : throw TermCodec.Invalid(kind);
-        }
-
-        if (kind is 0 or > TermKind.KeyStartsWith || _fields.ElementAtOrDefault(reader.ReadVarInt()) is not { } field)
-            throw TermCodec.Invalid(kind);
-        (field.Field ?? field.Operands[0].Field!).CountUse(ref _characters);
-        byte[][] keys = TermCodec.ReadKeys(ref reader, kind);
-        return field.Kind == TermKind.Member
-            ? Term.Test(kind, field, keys)
-            : new Term(TermKind.Any, field.Operands[0], Term.Test(kind, field.Operands[2], keys), Term.True);
-    }
-
-    private void WriteCondition(PooledBuffer buffer, Term condition, int depth)
+    private void AddFieldsOf(Term condition, int depth)
     {
         _isPossible &= depth <= MaxDepth && ++_nodes <= MaxNodes;
         if (condition.Kind <= TermKind.Not)
         {
-            buffer.WriteByte((byte)condition.Kind);
-            buffer.WriteVarInt(condition.Operands.Length);
             foreach (Term operand in condition.Operands)
-                WriteCondition(buffer, operand, depth + 1);
+                AddFieldsOf(operand, depth + 1);
             return;
         }
 
@@ -155,11 +99,9 @@ internal sealed class Level2Format
         _isPossible &= test.IsTest;
         if (!_isPossible)
             return;
-        buffer.WriteByte((byte)test.Kind);
-        buffer.WriteVarInt(condition.IsTest
-            ? Add(test.Operands[0])
-            : Add(condition with { Kind = TermKind.Each, Operands = [condition.Operands[0], Term.True, test.Operands[0]] }));
-        TermCodec.WriteKeys(buffer, test.Keys);
+        Add(condition.IsTest
+            ? test.Operands[0]
+            : condition with { Kind = TermKind.Each, Operands = [condition.Operands[0], Term.True, test.Operands[0]] });
     }
 
     private void WriteFields(PooledBuffer buffer)

@@ -40,12 +40,13 @@ internal sealed record Query(Term Filter)
     /// <summary>The terms whose sum, minimum and maximum each group has.</summary>
     public IReadOnlyList<Term> Aggregated { get; init; } = [];
 
-    /// <summary>Decodes a query of any format level.</summary>
     /// <exception cref="MalformedException">The query is invalid or exceeds a limit.</exception>
     public static Query Decode(ReadOnlySpan<byte> bytes)
     {
+        if (!bytes.StartsWith(TermCodec.Marker))
+            throw new MalformedException("The query is invalid, or comes from a client that is too old. Upgrade the client.");
         SpanReader reader = new(bytes);
-        Query query = bytes.StartsWith(TermCodec.Marker) ? Read(ref reader) : Level2Format.ReadQuery(ref reader);
+        Query query = Read(ref reader);
         return query.Output <= QueryOutput.Groups && reader.Remaining == 0 ? query : throw Invalid();
     }
 
@@ -53,7 +54,6 @@ internal sealed record Query(Term Filter)
 
     public bool Considers(ReadOnlySpan<byte> key) => key.StartsWith(KeyPrefix) && key.EndsWith(KeySuffix);
 
-    /// <summary>Encodes the query in the form of format level 3.</summary>
     public byte[] Encode() => QueryParts.Encode(buffer =>
     {
         TermCodec codec = new();

@@ -6,7 +6,7 @@ namespace Grid.Formats.Queries;
 /// <summary>Reads or writes the terms of one query or index definition. A field is written once, and later referred to by its number.</summary>
 internal sealed class TermCodec
 {
-    /// <summary>The first byte of a query or index definition that consists of terms. Version 0.2.0 rejects it.</summary>
+    /// <summary>The first byte of a query or index definition that consists of terms.</summary>
     public const byte Marker = 0x7F;
 
     private readonly List<QueryField> _fields = [];

@@ -38,7 +38,7 @@ internal sealed class IndexGrain(
         Checks.KeyspaceName(keyspace);
         KeyspacesState state = (await keyspaces.InspectAsync()).State;
         IndexDefinition[] indexes = IndexRules.Decode(state).GetValueOrDefault(keyspace, []);
-        return [.. indexes.Select(index => withUniqueness ? index.Encode() : index.EncodeForListing())];
+        return [.. indexes.Select(static index => index.Encode())];
     }
 
     public async Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition, bool force)
@@ -84,9 +84,7 @@ internal sealed class IndexGrain(
         !IndexRules.Decode(keyspaces.State).GetValueOrDefault(keyspace, []).Any(existing => existing.Name == name)
         && IndexRules.Change(keyspaces.State, keyspace, name, index) is not null;
 
-    /// <summary>
-    /// Returns the first reason why an index does not fit. A silo that is silent or has an earlier version does not object.
-    /// </summary>
+    /// <summary>Returns the first reason why an index does not fit. A silo that is silent does not object.</summary>
     private async Task<string?> BeginTrialAsync(string keyspace, byte[] definition, bool force)
     {
         string?[] objections = await Task.WhenAll(membership.Current.Active.Select(silo =>

@@ -142,7 +142,6 @@ public sealed class QueryEdgeTests : IDisposable
         byte[][] requests =
         [
             repeated.Encode(),
-            Level2Format.TryEncode(repeated)!,
             new Query(Term.IsNull(Term.Constant(QueryValue.Of("").As(ValueKind.Key)))).Encode(),
             new Query(Term.IsNull(Term.Member(new([new("a", default, MissingValue.Json, "\"\\x\"")], FieldType.Text)))).Encode(),
         ];

@@ -13,10 +13,12 @@ namespace Grid.Tests.Formats.Queries;
 public sealed class QueryFormatTests
 {
     /// <summary>
-    /// The query <c>Where(o => o.Total > 100 &amp;&amp; o.Tags.Contains("x")).OrderByDescending(o => o.Total)</c>, as version 0.2.0
-    /// sends it.
+    /// The query <c>Where(o => o.Total > 100 &amp;&amp; o.Tags.Contains("x")).OrderByDescending(o => o.Total)</c>, in format level 2,
+    /// which is no longer accepted.
     /// </summary>
     private const string Level2Query = "0202020105746F74616C000101010474616773000102070001060304753331000401010303780000000101000000";
+
+    private const string Level2TokenCheck = "0202020105746F74616C000101010474616773" + "000100" + "00000101000000";
 
     private const string Level2Index = "01010104746167730002020105746F74616C00";
 
@@ -36,26 +38,27 @@ public sealed class QueryFormatTests
     private static Term Extended => Filter(o => o.Currency == "EUR" && o.Lines.Sum(line => line.Quantity) * o.Total > 1.5m);
 
     [Fact]
-    public void The_formats_of_level_2_are_read_and_written_unchanged()
+    public void Index_definitions_and_token_checks_keep_the_format_of_level_2()
     {
         Query query = new(
             Filter(o => o.Total > 100 && o.Tags.Contains("x")))
         { Order = [new(Translate(o => o.Total, static (t, e) => t.Value(e)), true)] };
-        byte[] written = Level2Format.TryEncode(query)!;
-        Assert.Equal(Level2Query, Convert.ToHexString(written));
-        Assert.Equal(query.Filter, Query.Decode(written).Filter);
+        Assert.Equal(Level2TokenCheck, Convert.ToHexString(Level2Format.TryEncodeWithoutFilter(query)!));
         Assert.Equal(Level2Index, Convert.ToHexString(Index(o => new { o.Tags, o.Total }).Encode()));
         Assert.Equal("tags[],total", IndexDefinition.Decode(Convert.FromHexString(Level2Index)).Name);
     }
 
     [Fact]
-    public void A_unique_index_keeps_its_encoding_and_is_a_plain_one_for_older_clients()
+    public void A_query_of_level_2_is_refused() => Assert.Contains(
+        "Upgrade the client", Assert.Throws<MalformedException>(static () => Query.Decode(Convert.FromHexString(Level2Query))).Message);
+
+    [Fact]
+    public void A_unique_index_keeps_its_encoding()
     {
         const string Columns = "02020105746F74616C00";
         IndexDefinition index = Index(o => o.Total) with { Unique = new Uniqueness(Id: 300, IsVerified: true) };
         Assert.Equal("55AC0201" + Columns, Convert.ToHexString(index.Encode()));
         Assert.Equal(index.Unique, IndexDefinition.Decode(index.Encode()).Unique);
-        Assert.Equal(Columns, Convert.ToHexString(index.EncodeForListing()));
         Assert.Throws<MalformedException>(() => IndexDefinition.Decode(Convert.FromHexString("550100" + Level2Index)));
     }
 
@@ -67,11 +70,6 @@ public sealed class QueryFormatTests
         Assert.Equal(Level3Index, Convert.ToHexString(index.Encode()));
         Assert.Equal(Extended, Query.Decode(Convert.FromHexString(Level3Query)).Filter);
         Assert.Equal(index, IndexDefinition.Decode(Convert.FromHexString(Level3Index)));
-
-        // Version 0.2.0 lists the index by its name, and this version gets the whole definition.
-        SpanReader listed = new(index.EncodeForListing());
-        Assert.Equal("currency,lines[].upper(sku)", new IndexDefinition(Level2Format.ReadColumns(ref listed)).Name);
-        Assert.Equal(index, IndexDefinition.Decode(index.EncodeForListing()));
     }
 
     [Fact]
@@ -149,7 +147,7 @@ public sealed class QueryFormatTests
         Random random = new(1);
         Term rich = Filter(o => o.Name.Substring(1).Trim() + o.Currency != "" && o.Placed.AddMonths(1).DayOfYear > Math.Round(o.Weight, 2)
             && o.Lines.Max(line => line.Quantity) / (int)o.Total < o.Tags[0].Length);
-        byte[][] queries = [new Query(Term.Or(Extended, rich)).Encode(), new Query(rich).Encode(), Convert.FromHexString(Level2Query)];
+        byte[][] queries = [new Query(Term.Or(Extended, rich)).Encode(), new Query(rich).Encode(), new Query(Extended).Encode()];
         int evaluated = 0;
         for (int round = 0; round < 20_000; round++)
         {
