@@ -1,5 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Node.FullSync;
 using Grid.Replication.Records;
@@ -13,14 +14,11 @@ using Orleans.Placement;
 namespace Grid.Silo.Operators;
 
 /// <summary>Runs one backup of a copy, on the copy's silo.</summary>
-[SiloBoundPlacement, Immovable, GrainType(Type)]
+[SiloBoundPlacement, Immovable, GrainType("grid-backup")]
 internal sealed class BackupGrain(
     CopyHost host, ShardRecordStore records, IOptions<GridOptions> options, SyncServices syncs, CallGate gate, TimeProvider time)
     : CopyReaderGrain, IBackupGrain, IIncomingGrainCallFilter, IAsyncDisposable
 {
-    /// <summary>The grain type in the silo manifest. Earlier releases do not have it.</summary>
-    public const string Type = "grid-backup";
-
     private static readonly TimeSpan RecordTimeout = TimeSpan.FromSeconds(2);
 
     private CopyBackup? _backup;
@@ -37,6 +35,8 @@ internal sealed class BackupGrain(
     {
         ArgumentNullException.ThrowIfNull(request);
         NoteUse();
+        if (request.SupportedFormatLevel < FormatLevels.Current)
+            throw new NotSupportedException("This grid tool is too old to back up the cluster's data. Upgrade it.");
         if (_backup is not null)
             throw new InvalidOperationException($"The backup of shard {Shard} has already started.");
         _backup = new CopyBackup(host, Shard, () => options.Value.SnapshotKeptBytesMax, syncs.Threads, syncs.RateLimiter, time);

@@ -15,13 +15,10 @@ using Orleans.Placement;
 namespace Grid.Silo.Operators;
 
 /// <summary>Serves the logs of its silo's primaries to one continuous backup.</summary>
-[SiloBoundPlacement, Immovable, GrainType(Type)]
+[SiloBoundPlacement, Immovable, GrainType("grid-backup-log")]
 internal sealed class BackupLogGrain(CopyHost host, SiloMembership membership, GridSettings settings, CallGate gate, TimeProvider time)
     : Grain, IBackupLogGrain, IIncomingGrainCallFilter
 {
-    /// <summary>The grain type in the silo manifest. Releases before 0.5.0 do not have it.</summary>
-    public const string Type = "grid-backup-log";
-
     private const int MaxLoadWaitMs = 250;
 
     private readonly ArchiveWait _archive = new(host.ArchiveReads, time);

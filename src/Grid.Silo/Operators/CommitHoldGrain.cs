@@ -20,12 +20,9 @@ internal interface ICommitHoldGrain : IGrainWithStringKey
 }
 
 /// <inheritdoc cref="ICommitHoldGrain"/>
-[SiloBoundPlacement, Immovable, GrainType(Type)]
+[SiloBoundPlacement, Immovable, GrainType("grid-commit-hold")]
 internal sealed class CommitHoldGrain(CopyHost host, LocalShards shards, GridSettings settings, TimeProvider time) : Grain, ICommitHoldGrain
 {
-    /// <summary>The grain type in the silo manifest. Releases before 0.6.0 do not have it.</summary>
-    public const string Type = "grid-commit-hold";
-
     /// <remarks>A release completes the calls of writers, which must not continue in this grain's context.</remarks>
     public Task<Dictionary<int, BackupCursor>> ReadCommittedAsync(int holdMs) =>
         holdMs > 0 ? Task.FromResult(Read(holdMs)) : Task.Run(ReadAndRelease);

@@ -42,7 +42,8 @@ internal sealed class ExportGrain(
         NoteUse();
         if (_reading is not null || _scanned)
             throw new InvalidOperationException($"The export of shard {Shard} has already started.");
-        _pages.AcceptsCollections = RequestContext.Get(ExportPage.AcceptsCollections) is true;
+        if (RequestContext.Get(ExportPage.AcceptsCollections) is not true)
+            throw new NotSupportedException("This grid tool is too old to export the cluster's data. Upgrade it.");
         _reading = new CopyReading(host, Shard, () => options.Value.SnapshotKeptBytesMax);
         try
         {
@@ -107,9 +108,6 @@ internal sealed class ExportGrain(
         private string _keyspace = "";
         private bool _isInsideCollection;
 
-        /// <summary>Whether the tool can read collections. An older one would write a file without them.</summary>
-        public bool AcceptsCollections { get; set; }
-
         public bool HasFull => _full.Count > 0;
 
         public void OnKeyspace(int id, string name)
@@ -123,8 +121,6 @@ internal sealed class ExportGrain(
 
         public void OnCollection(in CollectionPiece piece)
         {
-            if (!AcceptsCollections)
-                throw new InvalidOperationException($"Keyspace '{_keyspace}' has collections, which need a newer version of the grid tool.");
             byte[] encoded = (piece with { ExpiryUnixMs = now.ToWall(piece.ExpiryUnixMs) }).ToArray(now.WallAheadMs);
             Add(piece.Type, key: [], encoded, piece.ExpiryUnixMs, piece.Version);
             _isInsideCollection = !piece.IsLast;
@@ -147,7 +143,7 @@ internal sealed class ExportGrain(
             if (_buffer is null)
             {
                 _buffer = PooledBuffer.Rent(bytesMax);
-                _writer = new Formats.Operations.ScanPageWriter(_buffer, keysOnly: false) { WithTypes = AcceptsCollections };
+                _writer = new Formats.Operations.ScanPageWriter(_buffer, keysOnly: false) { WithTypes = true };
             }
 
             // Exported expiry times use the wall clock.

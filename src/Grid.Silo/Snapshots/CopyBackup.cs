@@ -1,7 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
-using Grid.Formats.Operations;
 using Grid.Formats.Snapshots;
 using Grid.Node.Copies;
 using Grid.Node.FullSync;
@@ -42,13 +41,9 @@ internal sealed class CopyBackup(
     /// <exception cref="InvalidOperationException">There is no complete copy, or it has uncommitted data.</exception>
     public async Task<BackupStart> BeginAsync(BackupRequest request, BranchHistory? branches)
     {
-        // An older tool can read neither the new mutations nor staged collections. It gets a checkpoint that no later backup continues.
-        bool isForOlderTool = request.SupportedFormatLevel < FormatLevels.Current;
-        if (isForOlderTool)
-            branches = null;
         SnapshotCodec codec = (SnapshotCodec)request.Codec;
         BackupPoint? known = request.Since is { } point && branches?.Contains(request.SinceBranch, point.Epoch) == true ? point : null;
-        Moment at = await _reading.BeginAsync(copy => Fix(copy, known, codec, isForOlderTool), request.MinOffset);
+        Moment at = await _reading.BeginAsync(copy => Fix(copy, known, codec), request.MinOffset);
         if (at.Plan is { } plan)
         {
             _producer = new SnapshotProducer(plan, shard, PieceBytes, step => Task.Run(() => _reading.Use(_ => step())), headRoom: 0);
@@ -108,7 +103,7 @@ internal sealed class CopyBackup(
     }
 
     /// <summary>Chooses the content under the copy's lock. Returns null while the copy is behind the previous backup.</summary>
-    private Moment? Fix(ShardCopy copy, BackupPoint? since, SnapshotCodec codec, bool omitsStaging)
+    private Moment? Fix(ShardCopy copy, BackupPoint? since, SnapshotCodec codec)
     {
         LogPosition at = copy.IssuePosition(copy.Applied);
         BackupPoint point = new(copy.Lineage, at.Epoch, at.Offset);
@@ -123,10 +118,7 @@ internal sealed class CopyBackup(
                 return new Moment(BackupContent.Mutations, point, copy.Store.Entries, null);
         }
 
-        SnapshotPlan plan = _reading.Plan(copy, codec);
-        if (omitsStaging)
-            plan.Scan.OmitStaging();
-        return new Moment(BackupContent.Base, point, copy.Store.Entries, plan);
+        return new Moment(BackupContent.Base, point, copy.Store.Entries, _reading.Plan(copy, codec));
     }
 
     private sealed record Moment(BackupContent Content, BackupPoint Point, long Entries, SnapshotPlan? Plan);

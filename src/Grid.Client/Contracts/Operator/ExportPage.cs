@@ -17,7 +17,7 @@ public sealed record ExportStart(int Shard, string Silo, bool IsPrimary, long En
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ExportPage
 {
-    /// <summary>The key in the request context with which a tool announces, when it begins an export, that it can write collections.</summary>
+    /// <summary>The key in the request context with which a tool states that it can write collections. An export requires it.</summary>
     internal const string AcceptsCollections = "grid-export-collections";
 
     /// <summary>The key in the request context for the offset that an export must include.</summary>

@@ -40,7 +40,7 @@ public sealed record BackupRequest
     /// <summary>The <see cref="BackupStart.Branch"/> that came with <see cref="Since"/>.</summary>
     [Id(2)] internal long SinceBranch { get; init; }
 
-    /// <summary>The highest format level that the caller can read; 0 from version 0.2.0 and earlier.</summary>
+    /// <summary>The highest format level that the caller can read. A silo refuses a lower level than its own.</summary>
     [Id(10)] internal int SupportedFormatLevel { get; init; }
 
     /// <summary>The offset that the backup must include, or 0.</summary>

@@ -74,24 +74,6 @@ public sealed class CollectionBackupTests
             Assert.Equal(lines, await BackupTesting.RestoreAsync(folder, number));
     }
 
-    [Fact]
-    public async Task An_older_tool_gets_checkpoints_without_staged_pieces_which_no_backup_continues()
-    {
-        SimFolder folder = new(new SimRandom(1));
-        using MemoryCluster cluster = new(shards: 1) { IsToolOld = true };
-        cluster.Write(0, static log => Mutation.WriteCreateKeyspace(log, 1, StagingKeyspace.Name));
-        cluster.Set(0, "ballast", new Random(1).GetHexString(90_000));
-        string[] pieces = LargeValueCommands.ListPieces("list", 600);
-        cluster.Run(0, ["GRID.LOAD", "list", pieces[0]]);
-        await cluster.BackUpAsync(folder);
-        Assert.Equal(BackupContent.Base, (await cluster.BackUpAsync(folder)).Starts[0].Content);
-
-        cluster.IsToolOld = false;
-        cluster.Run(0, ["GRID.LOAD", "list", pieces[1]]);
-        Assert.Equal(BackupContent.Base, (await cluster.BackUpAsync(folder)).Starts[0].Content);
-        Assert.Equal(cluster.Lines(), await BackupTesting.RestoreAsync(folder, 3));
-    }
-
     /// <summary>The folder has a snapshot with every type, and compound mutations with every kind of change and edit.</summary>
     [Fact]
     public async Task The_golden_backup_with_collections_is_restored()

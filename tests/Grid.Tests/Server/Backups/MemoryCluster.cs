@@ -55,9 +55,6 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
     /// <summary>The branches in every shard's record; null while the record store is unavailable.</summary>
     public BranchHistory? Branches { get; set; } = BranchHistory.Empty;
 
-    /// <summary>Whether the requests are those of version 0.2.0.</summary>
-    public bool IsToolOld { get; set; }
-
     public BackupMetadata Metadata { get; set; } = new([], null, []);
 
     /// <summary>Called when a shard is opened.</summary>
@@ -149,7 +146,7 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
     public Task<IBackupGrain> OpenAsync(int shard, bool again, CancellationToken cancellation)
     {
         Opening?.Invoke(shard);
-        return Task.FromResult<IBackupGrain>(new Reading(new CopyBackup(_host, shard, static () => long.MaxValue, _threads, _rateLimiter, TimeProvider.System), Branches, IsToolOld));
+        return Task.FromResult<IBackupGrain>(new Reading(new CopyBackup(_host, shard, static () => long.MaxValue, _threads, _rateLimiter, TimeProvider.System), Branches));
     }
 
     /// <summary>Reads one shard's log as its primary does for a continuous backup.</summary>
@@ -196,7 +193,7 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
 
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => 0;
 
-    private sealed class Reading(CopyBackup backup, BranchHistory? branches, bool isOldTool) : IBackupGrain, ICopyReaderGrain
+    private sealed class Reading(CopyBackup backup, BranchHistory? branches) : IBackupGrain, ICopyReaderGrain
     {
         public Task KeepAliveAsync() => Task.CompletedTask;
 
@@ -204,7 +201,7 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
 
         public async Task<BackupStart> BeginAsync(BackupRequest request)
         {
-            BackupStart start = await backup.BeginAsync(isOldTool ? request with { SupportedFormatLevel = 0 } : request, branches);
+            BackupStart start = await backup.BeginAsync(request, branches);
             if (start.Content == BackupContent.Unchanged)
                 await backup.DisposeAsync();
             return start;
