@@ -121,9 +121,7 @@ internal sealed class RegisterNode : IAsyncDisposable
         SeedAddresses = _search.Resolved,
         Voter = Self,
         IsDurable = Voter.IsDurable,
-
-        // Silos before version 0.8.0 ignore the flag, but give no vote to a silo that reports trouble.
-        Trouble = Voter.Trouble ?? (Settings.IsDataless && Voter.Set?.Find(Voter.Id) is null ? "the silo holds no data" : null),
+        Trouble = Voter.Trouble,
         IsDataless = Settings.IsDataless,
         VotesIn = Voter.Set?.Number ?? 0,
         IsLeaving = IsDraining || IsLeaving,

@@ -115,12 +115,6 @@ internal sealed class KeyGroup(KeyWatches owner, Lock sharedLock, ShardFeed feed
 
     public void EndPoll(in OperationResult result)
     {
-        if (result.Number != KeyList.Supported)
-        {
-            Fail(new GridException("The primary does not support watches of single keys. Upgrade the silos before the clients."));
-            return;
-        }
-
         ChangePageReader page = new(result.Value);
         List<KeyWatch> changed;
         lock (sharedLock)

@@ -233,9 +233,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             case BatchStatus.Ok:
                 break;
             case BatchStatus.Malformed:
-                Fail(asking, new GridException(
-                    $"Shard {shard} cannot serve a change feed: {ReplyHeader.ReadMessage(reply)} " +
-                    "Its silo probably runs an earlier version without change feeds. Upgrade it.")
+                Fail(asking, new GridException($"Shard {shard} cannot serve a change feed: {ReplyHeader.ReadMessage(reply)}")
                 { Shard = shard });
                 return true;
             case BatchStatus.ShardCountChanged:

@@ -142,8 +142,7 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
         }
         catch (ArgumentException unknown)
         {
-            throw new GridUnavailableException(
-                "The silos run a version that does not support this call. Upgrade them.", unknown);
+            throw new GridUnavailableException("No silo of the cluster runs a supported version of Grid.", unknown);
         }
     }
 }

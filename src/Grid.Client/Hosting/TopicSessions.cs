@@ -18,7 +18,7 @@ internal sealed class TopicSessions(IServiceProvider services, OwnClient? own)
         }
         catch (ArgumentException unknown)
         {
-            throw new GridUnavailableException("The silos run a version without topics. Upgrade them.", unknown);
+            throw new GridUnavailableException("No silo of the cluster runs a supported version of Grid.", unknown);
         }
     }
 }

@@ -27,7 +27,7 @@ internal static class ProcedureWait
         try
         {
             string[] silos = await search(procedure, token).ConfigureAwait(false);
-            return silos.Length == 0 ? null : $"These silos lack it, did not respond or run Grid before 0.7.0: {string.Join(", ", silos)}.";
+            return silos.Length == 0 ? null : $"These silos lack it or did not respond: {string.Join(", ", silos)}.";
         }
         catch (GridUnavailableException outage) when (outage.IsOutage)
         {

@@ -67,9 +67,7 @@ internal sealed class OverdueBatches(ShardPipeline pipeline, PipelineState state
             case { Status: BatchStatus.ShardCountChanged }:
                 state.Dispatcher.Cluster.ScheduleCheck(isSure: true);
                 break;
-
-            // A silo before version 0.7.0 executes the inquiry as an empty batch.
-            case { Status: BatchStatus.ResendFrom or BatchStatus.Ok }:
+            case { Status: BatchStatus.ResendFrom }:
                 OnMissing(inquiry);
                 break;
         }

@@ -4,13 +4,10 @@ using System.IO.Hashing;
 namespace Grid.Formats.Operations;
 
 /// <summary>The hashes of the keys that one poll for changes asks for. The list takes the place of the poll's prefix.</summary>
-/// <remarks>
-/// Layout: <c>[mark, 8 bytes] [hash u64]...</c>, in ascending order. A primary of version 0.3.0 reads the list as a prefix. Because of the
-/// mark, it then reveals no keys to a user who may not scan them.
-/// </remarks>
+/// <remarks>Layout: <c>[mark, 8 bytes] [hash u64]...</c>, in ascending order.</remarks>
 internal static class KeyList
 {
-    /// <summary>The number in the result of every poll for which <see cref="IsOffered"/> holds. Version 0.3.0 returns 0.</summary>
+    /// <summary>The number in the result of every poll with a list. A client of version 0.8.0 checks it.</summary>
     public const int Supported = 1;
 
     /// <summary>No other poll has these flags, because only those of near caches use <see cref="OperationFlags.WithoutWait"/>.</summary>
@@ -20,10 +17,8 @@ internal static class KeyList
 
     public static ulong HashOf(ReadOnlySpan<byte> key) => XxHash3.HashToUInt64(key);
 
-    /// <summary>Returns whether a poll has a list, or has a prefix and asks whether the primary supports lists.</summary>
-    public static bool IsOffered(in Operation poll) => poll.Kind == OperationKind.Changes && poll.Flags == Flags;
-
-    public static bool IsIn(in Operation poll) => IsOffered(poll) && poll.Key.StartsWith(Mark) && poll.Key.Length % sizeof(ulong) == 0;
+    public static bool IsIn(in Operation poll) =>
+        poll.Kind == OperationKind.Changes && poll.Flags == Flags && poll.Key.StartsWith(Mark) && poll.Key.Length % sizeof(ulong) == 0;
 
     /// <summary>Encodes hashes that are in ascending order.</summary>
     public static byte[] Encode(ReadOnlySpan<ulong> hashes)

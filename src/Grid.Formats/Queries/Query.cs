@@ -50,7 +50,7 @@ internal sealed record Query(Term Filter)
         return query.Output <= QueryOutput.Groups && reader.Remaining == 0 ? query : throw Invalid();
     }
 
-    public static MalformedException Invalid() => new("The query is invalid or not known to this version.");
+    private static MalformedException Invalid() => new("The query is invalid or not known to this version.");
 
     public bool Considers(ReadOnlySpan<byte> key) => key.StartsWith(KeyPrefix) && key.EndsWith(KeySuffix);
 

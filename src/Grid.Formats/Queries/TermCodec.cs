@@ -40,14 +40,14 @@ internal sealed class TermCodec
         return terms;
     }
 
-    public static void WriteKeys(PooledBuffer buffer, byte[][] keys)
+    private static void WriteKeys(PooledBuffer buffer, byte[][] keys)
     {
         buffer.WriteVarInt(keys.Length);
         foreach (byte[] key in keys)
             buffer.WriteBytes(key);
     }
 
-    public static byte[][] ReadKeys(ref SpanReader reader, TermKind kind)
+    private static byte[][] ReadKeys(ref SpanReader reader, TermKind kind)
     {
         byte[][] keys = new byte[reader.ReadCount(Term.MaxKeys, "values in a list")][];
         for (int i = 0; i < keys.Length; i++)
@@ -56,7 +56,8 @@ internal sealed class TermCodec
         return kind == TermKind.In || keys.Length == 1 ? keys : throw Invalid(kind);
     }
 
-    public static MalformedException Invalid(TermKind kind) => new($"A term of kind {(byte)kind} is invalid or not known to this version.");
+    private static MalformedException Invalid(TermKind kind) =>
+        new($"A term of kind {(byte)kind} is invalid or not known to this version.");
 
     private static bool HasField(TermKind kind) => kind is TermKind.Member or TermKind.Key or TermKind.ToInstant;
 

@@ -33,7 +33,6 @@ internal sealed class ChangePoll
     /// <summary>The prefix of the keys, or a <see cref="KeyList"/>.</summary>
     private readonly byte[] _filter;
     private readonly bool _hasKeyList;
-    private readonly bool _offersKeyList;
     private readonly bool _withValues;
     private readonly bool _withEvents;
     private readonly int _entriesMax;
@@ -49,7 +48,6 @@ internal sealed class ChangePoll
         _keyspace = Encoding.UTF8.GetString(operation.Keyspace);
         _filter = operation.Key.ToArray();
         _hasKeyList = KeyList.IsIn(operation);
-        _offersKeyList = KeyList.IsOffered(operation);
 
         // A cache does not set KeysOnly, so that its polls need the permission to read what it keeps.
         IsForCache = operation.Flags.HasFlag(OperationFlags.ForCache);
@@ -140,7 +138,7 @@ internal sealed class ChangePoll
 
     private void WriteResult(PooledBuffer page, bool isProven, PooledBuffer reply)
     {
-        int number = _offersKeyList ? KeyList.Supported : isProven ? 1 : 0;
+        int number = _hasKeyList ? KeyList.Supported : isProven ? 1 : 0;
         new OperationResult { HasValue = true, Value = page.Span, ExpiryUnixMs = _proof?.ArrivedUnixMs ?? 0, Number = number }.Write(reply);
         page.Release();
     }

@@ -98,7 +98,7 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
     public string? Explain(long clientVersion, string keyspace) => clientVersion == 0 || _routing.RulesOf(keyspace) is not { } rules
         ? null
         : $"ERR the key matches a prefix rule of its keyspace ({rules}), which this client does not apply. " +
-            "Upgrade the client to 0.4.0 or later";
+            "Upgrade the client";
 
     /// <summary>
     /// Rejects a batch whose client knows how a change ended before this silo does. The client resends it under the same number, which

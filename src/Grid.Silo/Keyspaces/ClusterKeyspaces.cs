@@ -183,6 +183,6 @@ internal sealed partial class ClusterKeyspaces(
     private partial void LogNotTaken(Exception internalError);
 
     [LoggerMessage(EventId = 2004, Level = LogLevel.Warning,
-        Message = "Failed to notify silo {Silo} that the keyspace settings changed; it will load them within seconds, unless it runs an earlier version that uses only its configuration: {Reason}")]
+        Message = "Failed to notify silo {Silo} that the keyspace settings changed; it will load them within seconds: {Reason}")]
     private partial void LogNotifyFailed(string silo, string reason);
 }

@@ -20,9 +20,9 @@ internal sealed partial class OperatorGrain
         if (UnknownSilo(silo) is { } unknown)
             return unknown;
 
-        // A tool before version 0.8.0 checks nothing, and would wait without end for copies that cannot move.
+        // A caller that has not checked this would wait without end for copies that cannot move.
         if (draining && !ForcedCalls.IsForced && Preflight.CheckDrainEnds(await GetStatusAsync(), silo) is { } shortage)
-            return $"the drain was refused: {shortage}. From version 0.8.0 on, 'grid drain --force' starts it anyway";
+            return $"the drain was refused: {shortage}. 'grid drain --force' starts it anyway";
         return await silos.At(silo).SetDrainingAsync(draining);
     }
 

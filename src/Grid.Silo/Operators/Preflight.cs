@@ -54,7 +54,7 @@ internal static class Preflight
     /// <summary>Returns a warning, without the final period, if the checks cannot know the memory of some silos. Otherwise null.</summary>
     public static string? FindUncheckedMemory(ClusterStatus status) =>
         Active(status).Where(static silo => silo.CapacityBytes == 0).Select(static silo => silo.Name).ToArray() is { Length: > 0 } names
-            ? $"the memory of {string.Join(", ", names)} was not checked. Only a responding silo of version 0.8.0 or later reports it"
+            ? $"the memory of {string.Join(", ", names)} was not checked. Only a responding silo reports it"
             : null;
 
     /// <summary>Checks a new value of <c>Grid:Replicas</c>.</summary>

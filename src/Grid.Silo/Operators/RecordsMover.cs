@@ -197,7 +197,7 @@ internal sealed partial class RecordsMover(
         }
         catch (Exception failure)
         {
-            return new SiloStores("", "", "", $"it did not report its stores and may run an earlier version: {failure.Message.TrimEnd('.')}");
+            return new SiloStores("", "", "", $"it did not report its stores: {failure.Message.TrimEnd('.')}");
         }
     }
 

@@ -37,7 +37,7 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
     private bool _isDisposed;
 
     public ValueTask<int> PublishAsync(byte[] channel, byte[] payload, bool countsPatterns = true) =>
-        PublishWhenReady(new(TopicEntryKind.Message, channel, payload, IsSharded: false), countsPatterns);
+        PublishWhenReady(new(TopicEntryKind.Message, channel, payload), countsPatterns);
 
     public ValueTask<int> PublishToAsync(byte[] channel, byte[] payload, bool isSharded) =>
         PublishWhenReady(new(TopicEntryKind.Message, channel, payload, IsSharded: isSharded), countsPatterns: true);
@@ -322,7 +322,7 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
 
     private void SendList(TopicLink link)
     {
-        Send(link, new TopicEntry(TopicEntryKind.ListStart, ShardCount: 0));
+        Send(link, new TopicEntry(TopicEntryKind.ListStart));
         foreach (TopicRoute route in _routes.All.Where(static route => route.LocalCount > 0))
             Send(link, _routes.UpdateOf(route.Filter));
         Send(link, new TopicEntry(TopicEntryKind.ListEnd));

@@ -66,20 +66,6 @@ public sealed class KeyWatchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_watch_is_suspended_if_the_primary_ignores_its_key()
-    {
-        await _dispatcher.OpenAsync(timeoutMs: 60_000, Token);
-        _shard.Do(Op.Set("first"));
-        _shard.IsOld = true;
-        TaskCompletionSource notified = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        using KeyWatch watch = _feeds.Keys.Start("ks", [1], _ => notified.TrySetResult());
-
-        await notified.Task.WaitAsync(Token);
-        Assert.False(watch.IsActive);
-    }
-
-    [Fact]
     public async Task A_client_can_have_more_watches_on_a_shard_than_fit_in_a_batch()
     {
         await _dispatcher.OpenAsync(timeoutMs: 60_000, Token);
@@ -130,9 +116,6 @@ public sealed class KeyWatchTests : IAsyncDisposable
         private (Ticket Ticket, bool HasKeyList)? _lastPoll;
         private int _reportedChanges;
 
-        /// <summary>Whether new polls are served as by version 0.3.0, which ignores the flag of a key list.</summary>
-        public bool IsOld { get; set; }
-
         public int ReportedChanges => _reportedChanges;
 
         public int MostPollsInBatch { get; private set; }
@@ -166,8 +149,6 @@ public sealed class KeyWatchTests : IAsyncDisposable
                 new OperationReader(request.Span, polls).TryRead(out Operation first);
                 _lastPoll = (ticket, KeyList.IsIn(first));
                 MostPollsInBatch = Math.Max(MostPollsInBatch, polls);
-                if (IsOld)
-                    request.WritableSpan[request.Span.IndexOf([.. "ks"u8, (byte)OperationKind.Changes]) + 3] = (byte)OperationFlags.KeysOnly;
                 _rig.Core.Execute(ticket, request, _rig.Now);
             }
 
