@@ -87,8 +87,7 @@ public interface IGrid
     /// </summary>
     /// <param name="name">The keyspace name.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
-    /// <exception cref="GridUnavailableException">The cluster did not respond, or its silos run a version that does not store
-    /// settings.</exception>
+    /// <exception cref="GridUnavailableException">The cluster did not respond.</exception>
     ValueTask<KeyspaceSettings> GetKeyspaceSettingsAsync(string name, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
     /// <summary>

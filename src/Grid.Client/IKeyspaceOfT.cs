@@ -183,10 +183,9 @@ public interface IKeyspace<TKey, TValue>
     /// shard moves. If changes may have been lost, it reports <see cref="GridChangeKind.Missed"/> and continues.
     /// </summary>
     /// <remarks>
-    /// The enumeration ends when it is cancelled. It throws <see cref="GridException"/> if it cannot continue, because the silos run a
-    /// version without change feeds or the cluster was re-created. To load all entries and then follow their changes, call
-    /// <see cref="GetPositionAsync"/>, scan, and watch from that position. Changes that a slow consumer has not read wait in the silos'
-    /// backlog.
+    /// The enumeration ends when it is cancelled. It throws <see cref="GridException"/> if it cannot continue, for example because the
+    /// cluster was re-created. To load all entries and then follow their changes, call <see cref="GetPositionAsync"/>, scan, and watch from
+    /// that position. Changes that a slow consumer has not read wait in the silos' backlog.
     /// </remarks>
     /// <param name="options">The key prefix, the start position and whether to include values.</param>
     /// <param name="cancellationToken">A token to end the enumeration.</param>

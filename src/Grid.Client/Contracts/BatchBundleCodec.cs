@@ -25,7 +25,7 @@ public sealed class BatchBundleCodec : IFieldCodec<BatchBundle>
     private const int HeadBytes = 12;
     private const int ItemHeadBytes = 8;
 
-    /// <summary>A silo of version 0.5.0 rejects such a count, so it never takes reads for batches.</summary>
+    /// <summary>Set in the count of a bundle of direct reads and queries.</summary>
     private const int ReadsFlag = 1 << 30;
 
     /// <inheritdoc/>

@@ -1,6 +1,6 @@
 namespace Grid.Client.Contracts;
 
-/// <summary>Reports which silos have a procedure. The grain key is 0. Silos before version 0.7.0 don't have this grain.</summary>
+/// <summary>Reports which silos have a procedure. The grain key is 0.</summary>
 [Alias("Grid.IProcedureGrain")]
 internal interface IProcedureGrain : IGrainWithIntegerKey
 {

@@ -84,7 +84,7 @@ internal interface IRegionReaderGrain : IGrainWithStringKey
 [GenerateSerializer, Immutable, Alias("Grid.RoutedKeyspace")]
 internal readonly record struct RoutedKeyspace([property: Id(0)] string Name, [property: Id(1)] bool IsSingleShard)
 {
-    /// <summary>The text of the prefix rules, or null if there are none. A source before version 0.4.0 ignores it.</summary>
+    /// <summary>The text of the prefix rules, or null if there are none.</summary>
     [Id(2)] public string? PrefixRules { get; init; }
 }
 
@@ -93,7 +93,7 @@ internal readonly record struct RoutedKeyspace([property: Id(0)] string Name, [p
 internal sealed record KeyspaceFacts(
     [property: Id(0)] string Name, [property: Id(1)] KeyspaceSettings Settings, [property: Id(2)] string[] Indexes)
 {
-    /// <summary>The names of the indexes that are unique, which their encoding here does not show. Null before version 0.4.0.</summary>
+    /// <summary>The names of the indexes that are unique, which their encoding here does not show.</summary>
     [Id(3)] public string[]? UniqueIndexes { get; init; }
 
     /// <summary>The text of the prefix rules, or null if there are none.</summary>
@@ -109,7 +109,7 @@ internal sealed record ShardHead(
     [property: Id(3)] long Mark,
     [property: Id(4)] long Epoch)
 {
-    /// <summary>The committed offset, or 0 from a silo before version 0.7.0.</summary>
+    /// <summary>The committed offset.</summary>
     [Id(5)] public long Committed { get; init; }
 }
 

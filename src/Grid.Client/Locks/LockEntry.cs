@@ -8,8 +8,8 @@ namespace Grid.Client.Locks;
 /// <summary>The layout of a lock in the keyspace <c>grid-locks</c>.</summary>
 /// <remarks>
 /// A held lock is an entry with the lock's name as its key and <c>LEASE_MS MACHINE ID</c> as its value. Only the holder may rewrite it:
-/// clients of every version treat an unchanged version as a missing renewal, and a changed value as a takeover. The wait queue and the
-/// takeover timer therefore use auxiliary keys, which version 0.1.0 never reads.
+/// clients treat an unchanged version as a missing renewal, and a changed value as a takeover. The wait queue and the
+/// takeover timer therefore use auxiliary keys.
 /// </remarks>
 internal static class LockEntry
 {

@@ -21,8 +21,8 @@ internal sealed class LeaseRenewal(LeasedCache cache, OperationDispatcher dispat
     /// <summary>The pause after a primary has refused a lease, for example during a handover or at its limit of holders.</summary>
     private const int RefusedPauseMs = 1000;
 
-    /// <summary>The pause after a primary of an earlier version has responded.</summary>
-    private const int UnsupportedPauseMs = 10_000;
+    /// <summary>The pause after a response that neither grants nor refuses a lease, such as an error.</summary>
+    private const int ErrorPauseMs = 10_000;
 
     /// <summary>A primary responds within a lease, so a request that is older has been lost.</summary>
     private const int ResponseTimeoutMs = CacheLease.MaxDurationMs;
@@ -185,7 +185,7 @@ internal sealed class LeaseRenewal(LeasedCache cache, OperationDispatcher dispat
         {
             OperationResult result = OperationResult.Read(ref results);
             if ((CacheAccess)result.Number is not (CacheAccess.Leased or CacheAccess.NotLeased or CacheAccess.Denied))
-                return EndAndPause(nowMs + UnsupportedPauseMs);
+                return EndAndPause(nowMs + ErrorPauseMs);
             grant ??= CacheLeaseGrant.Read(result.Value);
             if ((CacheAccess)result.Number == CacheAccess.Leased)
                 covered.Add(keyspace);

@@ -10,7 +10,7 @@ internal sealed record ClusterIdentity
 {
     private const int MaxNameLength = 128;
 
-    /// <summary>The identity that a silo before version 0.7.0, or one without Grid, reports.</summary>
+    /// <summary>The identity that a silo without Grid reports.</summary>
     public static ClusterIdentity Unknown { get; } = new();
 
     /// <summary>The result of <see cref="Encode"/> for the configured cluster ID.</summary>

@@ -17,7 +17,7 @@ internal enum StoreRequestKind
 
     /// <summary>
     /// <c>GRID.STORE.LIST [VALUES]</c> replies with the key, whether it is a delete, the time and the error of entries that are set aside.
-    /// The option, which version 0.5.0 rejects, adds whether each is a conflict, and its value.
+    /// The option adds whether each is a conflict, and its value.
     /// </summary>
     List,
 

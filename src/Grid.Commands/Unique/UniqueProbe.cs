@@ -35,7 +35,7 @@ internal sealed record UniqueProbe(int Shard, long IndexId, string Keyspace, str
     /// <summary>A keyspace with at most this many entries in the shard is scanned while its index is not built.</summary>
     private const int MaxScannedEntries = 256;
 
-    /// <summary>The version of an assumed answer. A silo of version 0.4.0 reports a conflict for it, and the call then fetches.</summary>
+    /// <summary>The version of an assumed answer.</summary>
     private const ulong AssumedVersion = ulong.MaxValue;
 
     private static readonly byte[] NoHolders = [1];

@@ -116,8 +116,7 @@ public readonly record struct LinkItem(
     private const byte ShouldPersistBit = 1;
 
     /// <summary>
-    /// Whether a caller is waiting for persistence. The replica flushes immediately and then acknowledges. Earlier versions ignore this
-    /// flag.
+    /// Whether a caller is waiting for persistence. The replica flushes immediately and then acknowledges.
     /// </summary>
     public bool ShouldPersist { get; init; }
 

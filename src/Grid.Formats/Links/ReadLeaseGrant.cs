@@ -3,7 +3,7 @@ using Grid.Formats.Binary;
 
 namespace Grid.Formats.Links;
 
-/// <summary>The body of a heartbeat that lets a replica answer linearizable reads. Versions before 0.7.0 ignore it.</summary>
+/// <summary>The body of a heartbeat that lets a replica answer linearizable reads.</summary>
 /// <param name="FromMs">The send time of one of the replica's acknowledgements, on the replica's monotonic clock.</param>
 /// <param name="DurationMs">The duration of the lease from that time.</param>
 /// <param name="UnixMs">The primary's expiry clock when that acknowledgement arrived.</param>

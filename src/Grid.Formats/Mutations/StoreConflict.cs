@@ -4,7 +4,7 @@ using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Mutations;
 
-/// <summary>The entry of the staging keyspace with an unsaved value that has lost to another writer. Version 0.5.0 ignores it.</summary>
+/// <summary>The entry of the staging keyspace with an unsaved value that has lost to another writer.</summary>
 /// <remarks>The key is <c>store-conflict:[keyspace] [mark id]</c>, and the value <c>[since varint] [key] [error] [value]</c>.</remarks>
 /// <param name="SinceMs">The time of the first unsaved write, on the clock that stored expiries use.</param>
 /// <param name="Key">The key of the entry.</param>

@@ -31,7 +31,7 @@ internal readonly ref struct UnsavedMark
 
     public ReadOnlySpan<byte> Key { get; init; }
 
-    /// <summary>The history, or null if the key's current state is all that the store needs. Version 0.4.0 ignores it.</summary>
+    /// <summary>The history, or null if the key's current state is all that the store needs.</summary>
     public RowHistory? History { get; init; }
 
     private static ReadOnlySpan<byte> Prefix => "store-mark:"u8;
@@ -79,11 +79,11 @@ internal readonly ref struct UnsavedMark
 }
 
 /// <summary>The entry of the staging keyspace that has the fences of a shard's batches.</summary>
-/// <remarks>The key is <c>store-fence:[keyspace]</c>. Version 0.4.0 writes and reads only the first field, which is the epoch.</remarks>
+/// <remarks>The key is <c>store-fence:[keyspace]</c>. A record that version 0.4.0 has stored has only the first field, the epoch.</remarks>
 /// <param name="Sent">The fence of the latest batch that may have been sent.</param>
 /// <param name="Confirmed">The latest fence that the database is known to have stored, or the default.</param>
 /// <param name="HistoriesFrom">
-/// The version below which the history of a mark is void, because a primary of version 0.4.0 has sent batches without updating it.
+/// The version below which the history of a mark is void, because version 0.4.0 has stored the mark without updating it.
 /// </param>
 internal readonly record struct StoreFenceRecord(FencePosition Sent, FencePosition Confirmed, ulong HistoriesFrom)
 {
@@ -107,7 +107,7 @@ internal readonly record struct StoreFenceRecord(FencePosition Sent, FencePositi
     }
 }
 
-/// <summary>The keys of the other entries that backing stores have in the staging keyspace. Version 0.4.0 ignores those entries.</summary>
+/// <summary>The keys of the other entries that backing stores have in the staging keyspace.</summary>
 internal static class StoreRecordKeys
 {
     /// <summary>Returns the key of the fingerprint of the model with which a keyspace's entries were loaded.</summary>

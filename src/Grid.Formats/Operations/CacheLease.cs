@@ -35,7 +35,7 @@ internal static class CacheLease
     /// <summary>The number in the result of a get whose keyspace can be cached, unless the primary has marked the key.</summary>
     public const long Offer = 2;
 
-    /// <summary>The flags of the polls for changes that form a request. A primary of version 0.7.0 answers them at once, as polls.</summary>
+    /// <summary>The flags of the polls for changes that form a request.</summary>
     public const OperationFlags RequestFlags = OperationFlags.ForCache | OperationFlags.WithEvents | OperationFlags.WithoutWait;
 
     /// <summary>Such a poll has no position, so it reveals no keys wherever it is answered as a poll.</summary>

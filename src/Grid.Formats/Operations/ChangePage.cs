@@ -13,8 +13,7 @@ public readonly ref struct EntryChange
     public MutationKind Kind { get; init; }
 
     /// <summary>
-    /// Whether a collection was created or edited. The kind is then <see cref="MutationKind.Expire"/>, which clients that predate
-    /// collections understand as a change without a value.
+    /// Whether a collection was created or edited. The kind is then <see cref="MutationKind.Expire"/>, a change without a value.
     /// </summary>
     internal bool IsOfCollection { get; init; }
 

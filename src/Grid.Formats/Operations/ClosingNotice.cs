@@ -3,7 +3,6 @@ using Grid.Formats.Buffers;
 namespace Grid.Formats.Operations;
 
 /// <summary>The request with which a client reports that it has closed: an empty, unordered batch that settles every operation.</summary>
-/// <remarks>A silo before version 0.7.0 answers it like any empty batch.</remarks>
 internal static class ClosingNotice
 {
     private const int TimeoutMs = 1000;

@@ -4,9 +4,9 @@ namespace Grid.Formats.Operations;
 /// <remarks>This version serves only at <see cref="Current"/>. It still reads what was stored at the earlier levels.</remarks>
 internal static class FormatLevels
 {
-    /// <summary>The formats of version 0.1.0, which reports no level.</summary>
+    /// <summary>The level of data that version 0.1.0 has stored, which records none.</summary>
     public const int Initial = 1;
 
-    /// <summary>The formats of version 0.4.0 and later.</summary>
+    /// <summary>The level of data that version 0.4.0 or later has stored.</summary>
     public const int Current = 4;
 }

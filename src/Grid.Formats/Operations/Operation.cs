@@ -342,7 +342,7 @@ public ref struct OperationReader
     internal readonly void SetPrincipal(Span<byte> blob, ulong principal) =>
         BinaryPrimitives.WriteUInt64LittleEndian(blob[(_modifiersAt + 1)..], principal);
 
-    /// <summary>Shares the condition field. Silos that predate it reject the whole batch as malformed.</summary>
+    /// <summary>Shares the condition field.</summary>
     private const byte RefusedBit = 4;
 
     /// <summary>Reads the marks before the next operation.</summary>

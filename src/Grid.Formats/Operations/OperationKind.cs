@@ -33,7 +33,7 @@ public enum OperationKind : byte
 
     /// <summary>
     /// Reads the changes committed after a position, or waits for them until the batch times out. Allowed only in an unordered batch that
-    /// contains nothing else. Earlier silos reject it as malformed.
+    /// contains nothing else.
     /// </summary>
     Changes = 10,
 
@@ -87,12 +87,12 @@ public enum OperationFlags : byte
     /// <summary>On <see cref="OperationKind.Scan"/>: lists collections too, and the type of each entry.</summary>
     WithTypes = ReturnExisting,
 
-    /// <summary>On <see cref="OperationKind.Changes"/>: reports commands by their keyspace events. Version 0.2.0 ignores it.</summary>
+    /// <summary>On <see cref="OperationKind.Changes"/>: reports commands by their keyspace events.</summary>
     WithEvents = KeepExpiry,
 
     /// <summary>
-    /// On <see cref="OperationKind.Changes"/>: reports no values, and proves how fresh the page is. Version 0.2.0 ignores it. On a get or
-    /// a peek: the client wants to cache the result under its lease. Version 0.7.0 ignores that.
+    /// On <see cref="OperationKind.Changes"/>: reports no values, and proves how fresh the page is. On a get or a peek: the client wants
+    /// to cache the result under its lease.
     /// </summary>
     ForCache = ReturnExisting,
 
@@ -162,7 +162,7 @@ public enum OperationStatus : byte
 
     /// <summary>
     /// A copy that must persist the write has no disk; nothing was changed. The value names the copy. Only
-    /// <see cref="WriteDurability.Persisted"/> writes get this status, so earlier clients never receive it.
+    /// <see cref="WriteDurability.Persisted"/> writes get this status.
     /// </summary>
     NotOnDisk = 11,
 
@@ -223,8 +223,6 @@ public enum WriteDurability : byte
     /// <summary>The primary has applied the mutation; it is lost if the primary dies before it replicates.</summary>
     Primary = 1,
 
-    /// <summary>
-    /// Every member of the in-sync set, including the primary, has the mutation on disk. Earlier silos reject the batch as malformed.
-    /// </summary>
+    /// <summary>Every member of the in-sync set, including the primary, has the mutation on disk.</summary>
     Persisted = 2,
 }

@@ -129,7 +129,6 @@ public ref struct OperationResult
 
     /// <summary>
     /// Whether a command has made the mutation with <see cref="Version"/>, and has not only found it. The result then has the number 1.
-    /// Primaries before version 0.4.0 never report it.
     /// </summary>
     internal readonly bool HasWritten => Status == OperationStatus.Ok && HasValue && Number == 1;
 

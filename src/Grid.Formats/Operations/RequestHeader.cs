@@ -58,7 +58,7 @@ public readonly record struct RequestHeader(
     /// The shard count that the client used for routing, or 0 if not stated. The shard rejects the batch if the cluster's count differs.
     /// </summary>
     /// <remarks>
-    /// It is encoded after the header as a keyspace mark with an invalid name. The first real mark replaces it, so earlier silos ignore it.
+    /// It is encoded after the header as a keyspace mark with an invalid name. The first real mark replaces it.
     /// </remarks>
     public int ShardCount { get; init; }
 

@@ -3,7 +3,7 @@ using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Queries;
 
-/// <summary>The encoding of format level 2, which has only tests of members. Stored index definitions and continuation tokens use it.</summary>
+/// <summary>Format level 2, which has only tests of members. Stored index definitions and continuation tokens use it.</summary>
 /// <remarks>
 /// A field of that level is <c>[type] [flags] [names] [enum names]</c>. An array field stands for its elements, and here for an
 /// <see cref="TermKind.Each"/> term. Such a field has no time zone, ignores the case of names, and is null or zero if it is missing.
@@ -29,7 +29,7 @@ internal sealed class Level2Format
     }
 
     /// <summary>Returns the bytes that a continuation token checks, or null if level 2 cannot express the query.</summary>
-    /// <remarks>They have the fields of the filter, but not its conditions. Applications store tokens, so the bytes must not change.</remarks>
+    /// <remarks>They have only the fields of the filter. Applications store tokens, so the bytes must not change.</remarks>
     public static byte[]? TryEncodeWithoutFilter(Query query)
     {
         Level2Format format = new();

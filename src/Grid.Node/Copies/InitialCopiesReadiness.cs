@@ -23,8 +23,8 @@ internal sealed class InitialCopiesReadiness(Func<IEnumerable<CopyProgress>> rea
     private const string Waiting = "the silo is waiting for its initial copies";
 
     /// <summary>
-    /// How long all copies must have been serving if the primaries do not confirm that no more will follow. A primary of version 0.7.0
-    /// cannot, and neither can a shard without a primary.
+    /// How long all copies must have been serving if the primaries do not confirm that no more will follow. A shard without a primary
+    /// cannot confirm it.
     /// </summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
 

@@ -13,7 +13,7 @@ internal enum DemotionCause
     /// </summary>
     Disk = 2,
 
-    /// <summary>It has been suspended repeatedly. Version 0.5.0 treats this like <see cref="Responses"/>.</summary>
+    /// <summary>It has been suspended repeatedly.</summary>
     Suspensions = 3,
 
     /// <summary>Its application has taken its heap; see <see cref="HeapShortage"/>. The delay is that memory in MiB.</summary>

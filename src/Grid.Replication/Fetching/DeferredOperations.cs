@@ -46,7 +46,7 @@ internal sealed class DeferredOperations
         }
     }
 
-    /// <summary>A client of version 0.5.0 fails an independent operation that is overtaken on its own key.</summary>
+    /// <summary>An independent operation still keeps its order on its own key.</summary>
     private static Footprint FootprintOf(in Operation operation) =>
         Footprint.Of(operation.Scope == OperationScope.Independent ? operation with { Scope = OperationScope.Key } : operation);
 

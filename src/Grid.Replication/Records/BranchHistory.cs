@@ -16,7 +16,7 @@ internal readonly record struct Branch(long Id, long FirstEpoch);
 /// <param name="Recent">At most <see cref="MaxBranches"/>, in ascending order of epoch.</param>
 internal readonly record struct BranchHistory(ImmutableArray<Branch> Recent)
 {
-    /// <summary>The id of the log before its first recovery from disk. Positions issued by 0.1.0 have it.</summary>
+    /// <summary>The id of the log before its first recovery from disk. Stored positions of version 0.1.0 have it.</summary>
     public const long Root = 0;
 
     /// <summary>An id that no history contains, for a position whose branch could not be determined.</summary>

@@ -51,11 +51,11 @@ public sealed record ShardRecord
 
     /// <summary>
     /// Whether the shard's first primary is alone and has acknowledged no write, so the shard can restart empty if that primary is lost.
-    /// Any change to the record clears it. Earlier versions neither read nor write this field.
+    /// Any change to the record clears it.
     /// </summary>
     public bool Unwritten { get; init; }
 
-    /// <summary>The shard's recent recoveries from disk. 0.1.0 drops them when it writes the record.</summary>
+    /// <summary>The shard's recent recoveries from disk. A record that version 0.1.0 has stored has none.</summary>
     internal BranchHistory Branches { get; init; } = BranchHistory.Empty;
 
     /// <summary>

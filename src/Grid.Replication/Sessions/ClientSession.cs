@@ -120,7 +120,7 @@ internal sealed class ClientSession(int id, ulong client, long floor, long usedA
         while (at > 0 && Entries[at - 1].Number >= operation.Number)
             at--;
 
-        // A primary before version 0.7.0 that has loaded an ended session can log a result again.
+        // A journal that a version before 0.7.0 has stored can have the same result twice.
         if (at < Count && Entries[at].Number == operation.Number)
             return;
         bool needsRoom = _start + Count == _entries.Length || _start + at < _frozenTo;

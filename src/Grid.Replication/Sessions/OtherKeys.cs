@@ -4,10 +4,7 @@ namespace Grid.Replication.Sessions;
 /// Encodes in <see cref="AppliedOperation.Result"/> which keys a command read or wrote besides its routing key, as a Bloom filter of 62
 /// bits. The command's reply is then in the session's <see cref="ReplyLog"/>.
 /// </summary>
-/// <remarks>
-/// Version 0.2.0 reads such a result as <see cref="ShortReply.None"/>. A false positive, or a counter below -2^62 that looks like a filter,
-/// only marks one more retry as overtaken.
-/// </remarks>
+/// <remarks>A false positive, or a counter below -2^62 that looks like a filter, only marks one more retry as overtaken.</remarks>
 internal static class OtherKeys
 {
     /// <summary>The filter of a command that may depend on any key.</summary>

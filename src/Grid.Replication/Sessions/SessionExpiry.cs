@@ -5,7 +5,7 @@ namespace Grid.Replication.Sessions;
 /// <summary>Ends a copy's sessions when their clients close, after their lifetime, and when the silo's budget is exceeded.</summary>
 /// <remarks>
 /// Each copy decides for itself, without a mutation, because <see cref="SessionTable.End"/> is safe at any time. A copy therefore also
-/// stays within the budget while it loads, and while it follows a primary of an earlier version. Only the copy's owner uses this type.
+/// stays within the budget while it loads. Only the copy's owner uses this type.
 /// </remarks>
 internal sealed class SessionExpiry(SessionTable table, SessionBudget budget)
 {

@@ -57,7 +57,7 @@ internal sealed class StaleEntries(ShardStores stores, BackedShard backing)
         if (_hasCheckedModel)
             return;
 
-        // Version 0.4.0 records no model, and an upgrade alone should not empty the memory.
+        // Data that version 0.4.0 has stored has no model, and an upgrade alone should not empty the memory.
         if (isRecorded || ListKeys(ScanPageSize).Exists(sample => IsPartial(rules, sample)))
             AddAll(now);
         stores.Marks.AddRecord(key, rules.Model);

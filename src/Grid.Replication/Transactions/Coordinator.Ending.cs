@@ -14,7 +14,7 @@ internal sealed partial class Coordinator
     {
         call.Run.Now = now;
 
-        // If a restart lost the decision but not the marks, a primary of version 0.4.0 would write the old rows back.
+        // The reply waits for the disks, so that no restart after it loses the decision but keeps the marks.
         call.Run.NeedsDisks = executor.Stores.CanPersist;
         if (TryCommit(call, now))
             return true;

@@ -16,7 +16,8 @@ internal sealed class SuspendedCommits(PrimaryTerm term, Decisions decisions)
 
     public bool Contains(TransactionId id) => _owners.ContainsKey(id);
 
-    /// <summary>Locks a transaction's keys. If another one has any, a primary of version 0.4.0 has aborted it in the meantime.</summary>
+    /// <summary>Locks a transaction's keys, unless another transaction has any of them.</summary>
+    /// <remarks>That happens only in data that version 0.4.0 has stored after it aborted the transaction.</remarks>
     public void Add(PendingCommit commit, Instant now)
     {
         List<LockKey> keys = [];

@@ -11,7 +11,7 @@ namespace Grid.Resp.Commands;
 
 /// <summary>Scripts by hash. The port keeps their texts, and other silos <see cref="ScriptFetches">fetch</see> them.</summary>
 /// <remarks>
-/// SCRIPT LOAD also adds the script to the <see cref="SharedScripts"/>, where the other ports find it. If that shard is unavailable or too old,
+/// SCRIPT LOAD also adds the script to the <see cref="SharedScripts"/>, where the other ports find it. If that shard is unavailable,
 /// they answer NOSCRIPT, and their clients send the text. A transaction carries the text, so that SCRIPT FLUSH cannot fail a part of it.
 /// </remarks>
 internal static class ScriptLoading

@@ -1,7 +1,7 @@
 namespace Grid.Silo.Contracts;
 
 /// <summary>Marks the grain calls of an operator who has accepted their consequences.</summary>
-/// <remarks>The mark is in the request context, because the operator API is released, and earlier silos must ignore it.</remarks>
+/// <remarks>The mark is in the request context, because the operator API is released.</remarks>
 internal static class ForcedCalls
 {
     private const string Key = "grid.forced";

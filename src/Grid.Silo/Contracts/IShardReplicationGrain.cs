@@ -121,7 +121,7 @@ internal sealed record AttachCall
     /// <summary>Whether command items may use the shared link. False if a setting or a subscriber requires the command stream.</summary>
     [Id(15)] public bool TakesPairCalls { get; init; }
 
-    /// <summary>The highest format level that the replica supports.</summary>
+    /// <summary>The highest format level that the replica supports. A primary sends nothing to a replica with a lower one.</summary>
     [Id(16)] public int SupportedFormatLevel { get; init; }
 
     /// <inheritdoc cref="AttachRequest.AcceptsDelta"/>
@@ -130,7 +130,7 @@ internal sealed record AttachCall
     /// <summary>The zone of the replica's silo, whose facts can arrive later than this call.</summary>
     [Id(18)] public string Zone { get; init; } = "";
 
-    /// <summary>0 from version 0.6.0, whose replicas need heartbeats in a sync window.</summary>
+    /// <inheritdoc cref="AttachRequest.MaxWaitMs"/>
     [Id(19)] public int MaxWaitMs { get; init; }
 
     public static AttachCall From(AttachRequest request, string? traceParent) => new()

@@ -117,7 +117,7 @@ internal sealed partial class CopyRestart(
         {
             _folder = FileFolder.Open(folder);
 
-            // Versions before 0.4.0 created the silo's directory and its files for all users to read.
+            // A data directory that a version before 0.4.0 has created is readable by all users.
             PrivateFiles.Restrict(Path.GetDirectoryName(folder)!);
             _heldSinceMs = time.NowMs;
             disk.CheckHistory();

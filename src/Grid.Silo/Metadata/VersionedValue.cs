@@ -54,7 +54,7 @@ internal abstract class VersionedValue<T>(SharedValue<T> store, SiloMembership m
     /// <summary>Called after every read, even if the value is unchanged.</summary>
     protected abstract void OnPolled(T state);
 
-    /// <summary>Asks another silo to reload the value. Each value has its own method, which silos of version 0.3.0 call and expect.</summary>
+    /// <summary>Asks another silo to reload the value. Each value has its own method, which version 0.8.0 calls and expects.</summary>
     protected abstract ValueTask Announce(IGridSiloService there);
 
     /// <summary>Called when a silo could not be notified.</summary>

@@ -45,7 +45,7 @@ internal sealed class ProcedureGrain(SiloMembership membership, CallGate gate) :
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException or TypeLoadException)
         {
-            // A silo before version 0.7.0 cannot decode the request.
+            // A new silo without Grid, which is not excluded from the view yet, cannot decode the request.
             return false;
         }
     }

@@ -15,7 +15,7 @@ namespace Grid.Silo.Operators;
 internal static class TransactionCensus
 {
     /// <summary>Returns the marks of the silo's primaries that hold their leases. Any other primary may have been replaced.</summary>
-    /// <remarks>A conversion counts as a transaction of every shard, so that no cut tears it, not even that of an older tool.</remarks>
+    /// <remarks>A conversion counts as a transaction of every shard, so that no cut tears it.</remarks>
     public static ShardMark[] MarksOf(CopyHost host, TimeProvider time, Func<KeyspaceRouting> routing) =>
     [
         .. host.All.Select(hosted => hosted.Use(_ => hosted.Primary is { IsDown: false } primary && primary.HoldsLease(time.Now)

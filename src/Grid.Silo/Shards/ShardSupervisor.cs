@@ -130,7 +130,7 @@ internal sealed partial class ShardSupervisor(
 
     private Task EnsureMineAsync(Func<int, bool> isDue, CancellationToken stopping)
     {
-        // A silo without data also takes the share that silos before version 0.8.0 leave to it. A second supervisor is harmless.
+        // A silo without data also takes a share, so that its health check sees unserved shards. A second supervisor is harmless.
         IReadOnlyList<string> active = membership.HoldsData ? membership.Current.Data.Active : membership.Current.Active;
         foreach ((int shard, _) in _problems)
         {

@@ -66,7 +66,7 @@ public sealed class ClusterPinTests
     }
 
     [Fact]
-    public void Silos_of_an_earlier_version_are_admitted_and_do_not_erase_the_choice()
+    public void Silos_without_an_identity_are_admitted_and_do_not_erase_the_choice()
     {
         _pin.Judge("a", Ours, ["a"], 0);
         Assert.Equal(PinVerdict.Admitted, _pin.Judge("b", ClusterIdentity.Unknown, listed: null, 0));

@@ -35,7 +35,7 @@ public sealed class UserEditTests
     }
 
     [Fact]
-    public void The_password_change_of_an_earlier_tool_is_refused() =>
+    public void A_new_password_that_would_remove_all_permissions_is_refused() =>
         Assert.Contains("remove all", UserRules.Set(_users, new UserRecord { Name = "shop", Password = Second }, isNew: false).Problem);
 
     [Fact]

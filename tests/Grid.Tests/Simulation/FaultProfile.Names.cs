@@ -79,7 +79,7 @@ internal static partial class FaultProfile
     public const string MixedLanes = "MixedLanes";
 
     /// <summary>One silo lacks duplex connections until it is upgraded, while connections break.</summary>
-    public const string MixedVersions = "MixedVersions";
+    public const string MixedRoutes = "MixedRoutes";
 
     /// <summary>The large writes of one shard take long to reach its replicas.</summary>
     public const string SlowShard = "SlowShard";

@@ -13,7 +13,7 @@ internal static partial class FaultProfile
     public static IEnumerable<string> ForReaders =>
     [
         Placements, Losses, Power, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers, PersistedTransactions,
-        RedisPort, FrameTakeovers, MixedVersions, WriteThrough, SlowSilos,
+        RedisPort, FrameTakeovers, MixedRoutes, WriteThrough, SlowSilos,
     ];
 
     private static (string[] Names, Func<SimPlan, SimPlan> Change)[] ReadLeaseProfiles =>

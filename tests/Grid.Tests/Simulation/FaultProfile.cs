@@ -18,7 +18,7 @@ internal static partial class FaultProfile
     private static readonly string[] WithTests =
     [
         Placements, Losses, Founding, Power, BadDisks, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers,
-        PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedLanes, MixedVersions, SlowShard, WriteBehind, WriteThrough,
+        PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedLanes, MixedRoutes, SlowShard, WriteBehind, WriteThrough,
         PersistedWriteBehind, PersistedWriteThrough, SlowSilos, PersistedSlowSilos, DemotedReplica, RedisChains,
         BusyJoin, LargeKey, BusyDrain, Survivor, LimitedBandwidth, ReplicaReads, LeasedCaches, Kills, Crashes,
     ];
@@ -247,7 +247,7 @@ internal static partial class FaultProfile
         ], plan => PortWorkload.AddTo(AcrossShards(Failovers(plan)), hasChains: true)),
         ([FrameTakeovers, "TakesItemsAfterTakeover", "DropsRestOfFrame", "RefusesWrongLink"], FrameWorkload.WithTakeovers),
         ([MixedLanes], FrameWorkload.WithLanes),
-        ([MixedVersions, "CountsFailedCall", "CreditsUnreceivedItems"], FrameWorkload.WithOlderSilo),
+        ([MixedRoutes, "CountsFailedCall", "CreditsUnreceivedItems"], FrameWorkload.WithLimitedRoutes),
         (["HandsOffUndrained", "SendsWhileDraining", "JoinsBeforeHandoff", "SkipsCommandStream", "NeverHandsOff"], HandoffCrash.AtAnyStep),
         ([SlowShard, "WaitsForSlowLink", "MergesShardsInResponse"], FrameWorkload.WithSlowShard),
         ([WriteBehind, "ForgetsMarks", "SendsUncommitted", "SkipsSeal"], plan => StoreWorkload.AddTo(plan, StoreMode.WriteBehind)),

@@ -35,13 +35,13 @@ public sealed class PairSimulationTests(ITestOutputHelper output)
 
     [Fact]
     public void Links_survive_broken_connections_and_an_upgrade_among_silos_of_different_versions() =>
-        Pass(FaultProfile.MixedVersions, RandomSeeds, "DuplexRead", "OneWayRead", "PairCall", "PairReset")
+        Pass(FaultProfile.MixedRoutes, RandomSeeds, "DuplexRead", "OneWayRead", "PairCall", "PairReset")
             .Expect(timesPerSeed: 0, "PairCallFailed");
 
     /// <summary>A call that is lost, repeated or overtaken must not put the history of a replica's decoder out of step.</summary>
     [Theory]
     [InlineData(FaultProfile.FrameTakeovers, true)]
-    [InlineData(FaultProfile.MixedVersions, true)]
+    [InlineData(FaultProfile.MixedRoutes, true)]
     [InlineData(FaultProfile.MixedLanes, false)]
     public void Small_compressed_items_survive_broken_connections_and_handoffs(string profile, bool packsAfterHandoff)
     {

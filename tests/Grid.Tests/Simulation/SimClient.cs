@@ -281,7 +281,7 @@ internal enum ClientPath
 {
     GrainCalls,
 
-    /// <summary>Bundles of batches, as between silos and to a silo of version 0.5.0.</summary>
+    /// <summary>Bundles of batches, as between silos.</summary>
     Bundles,
 
     /// <summary>Bundles of batches and of direct reads to the real front, as from <c>GetGrid()</c>.</summary>

@@ -32,13 +32,13 @@ public sealed record ClusterStatus
     /// <summary>The keyspaces that have limits, ordered by name, or null if the cluster reports none.</summary>
     [Id(6)] public IReadOnlyList<LimitedKeyspace>? Limited { get; init; }
 
-    /// <summary>The cluster's format level, or 0 if the responding silo predates format levels.</summary>
+    /// <summary>The cluster's format level.</summary>
     [Id(7)] public int FormatLevel { get; init; }
 
     /// <summary>The state of the keyspaces that have a backing store, ordered by name, or null if there are none.</summary>
     [Id(8)] public IReadOnlyList<BackingStoreStatus>? BackingStores { get; init; }
 
-    /// <summary>The warnings about resources, which <see cref="Warnings"/> has as text. Null from silos before version 0.5.0.</summary>
+    /// <summary>The warnings about resources, which <see cref="Warnings"/> has as text.</summary>
     [Id(9)] internal ResourceWarning[]? ResourceWarnings { get; init; }
 
     /// <summary>The conditions that need no action. They are separate, because an earlier <c>grid doctor</c> would warn of them.</summary>

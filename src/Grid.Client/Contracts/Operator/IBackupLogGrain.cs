@@ -3,8 +3,7 @@ using Grid.Formats.Buffers;
 namespace Grid.Client.Contracts.Operator;
 
 /// <summary>
-/// Reads the committed mutations of one silo's primaries for a continuous backup. The key is <c>backup-log-GUID/SILO</c>. Silos before
-/// version 0.5.0 lack this grain.
+/// Reads the committed mutations of one silo's primaries for a continuous backup. The key is <c>backup-log-GUID/SILO</c>.
 /// </summary>
 [Alias("Grid.IBackupLogGrain")]
 internal interface IBackupLogGrain : IGrainWithStringKey
@@ -15,7 +14,7 @@ internal interface IBackupLogGrain : IGrainWithStringKey
     Task BeginAsync(int codec);
 
     /// <summary>Returns the positions that all shards had committed at one instant during the call, or null if that fails.</summary>
-    /// <param name="silos">The silos that have primaries. They and this silo need version 0.6.0.</param>
+    /// <param name="silos">The silos that have primaries.</param>
     /// <param name="shards">The cluster's number of shards.</param>
     [Alias("FindCut")]
     Task<BackupCursor[]?> FindCutAsync(string[] silos, int shards);
@@ -23,7 +22,7 @@ internal interface IBackupLogGrain : IGrainWithStringKey
     /// <summary>Returns a run for each shard whose primary is on this silo and holds its lease.</summary>
     /// <param name="cursors">For each shard of the cluster, the end of its previous run, or null to start at its committed offset.</param>
     /// <param name="gaps">Runs with a <see cref="BackupLogRun.BacklogStart"/>. If given, the silo's copies fill those gaps instead.</param>
-    /// <param name="cut">The positions at which the runs end, or null for the committed offsets. Version 0.5.0 ignores it.</param>
+    /// <param name="cut">The positions at which the runs end, or null for the committed offsets.</param>
     /// <exception cref="InvalidOperationException">The series has ended, because it was idle.</exception>
     [Alias("Next")]
     Task<BackupLogReply> NextAsync(BackupCursor?[] cursors, BackupLogRun[]? gaps = null, BackupCursor[]? cut = null);
@@ -57,7 +56,7 @@ internal sealed record BackupLogRun([property: Id(0)] int Shard, [property: Id(1
     /// </summary>
     [Id(5)] public BackupCursor? BacklogStart { get; init; }
 
-    /// <summary>The cleared keyspaces whose last clear was part of a restore, or null from version 0.5.0.</summary>
+    /// <summary>The cleared keyspaces whose last clear was part of a restore.</summary>
     [Id(6)] public string[]? Replaced { get; init; }
 }
 
@@ -82,9 +81,9 @@ internal sealed record BackupLogReply
     /// <summary>Whether the last of those was still moving entries between shards, or a restore was incomplete.</summary>
     [Id(5)] public bool IsConverting { get; init; }
 
-    /// <summary>The silo's wall-clock time when the read ended, or 0 from version 0.5.0.</summary>
+    /// <summary>The silo's wall-clock time when the read ended.</summary>
     [Id(6)] public long UnixMs { get; init; }
 
-    /// <summary>Whether the silo can take part in a cut, which version 0.5.0 cannot.</summary>
+    /// <summary>Always true. Without it, a tool that is no longer supported would record rounds without cuts, and report no error.</summary>
     [Id(7)] public bool SupportsCuts { get; init; }
 }

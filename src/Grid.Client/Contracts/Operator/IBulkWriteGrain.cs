@@ -14,7 +14,7 @@ internal enum BulkWrite
     PauseQueue,
 }
 
-/// <summary>Records bulk writes in the audit log. The grain key is 0. Silos before version 0.5.0 lack this interface.</summary>
+/// <summary>Records bulk writes in the audit log. The grain key is 0.</summary>
 [Alias("Grid.IBulkWriteGrain")]
 internal interface IBulkWriteGrain : IGrainWithIntegerKey
 {

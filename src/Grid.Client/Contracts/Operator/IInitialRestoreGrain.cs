@@ -1,6 +1,6 @@
 namespace Grid.Client.Contracts.Operator;
 
-/// <summary>Keeps the state of <c>grid restore --once</c>. Its key is 0. Silos before version 0.7.0 lack it.</summary>
+/// <summary>Keeps the state of <c>grid restore --once</c>. Its key is 0.</summary>
 /// <remarks>All calls are safe to repeat.</remarks>
 [Alias("Grid.IInitialRestoreGrain")]
 internal interface IInitialRestoreGrain : IGrainWithIntegerKey

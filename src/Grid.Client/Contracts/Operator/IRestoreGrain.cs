@@ -1,6 +1,6 @@
 namespace Grid.Client.Contracts.Operator;
 
-/// <summary>Closes keyspaces for a restore, and opens them afterward. Its key is 0. Silos before version 0.6.0 lack it.</summary>
+/// <summary>Closes keyspaces for a restore, and opens them afterward. Its key is 0.</summary>
 /// <remarks>All calls are safe to repeat. A rejected request throws <see cref="GridException"/>.</remarks>
 [Alias("Grid.IRestoreGrain")]
 internal interface IRestoreGrain : IGrainWithIntegerKey

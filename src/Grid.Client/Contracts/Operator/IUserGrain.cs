@@ -16,7 +16,7 @@ internal interface IUserGrain : IGrainWithIntegerKey
     [Alias("SetUser")]
     Task<UserAnswer> SetUserAsync(UserRecord user, bool isNew);
 
-    /// <summary>Changes a part of a user and keeps the rest. Silos before version 0.5.0 lack this method.</summary>
+    /// <summary>Changes a part of a user and keeps the rest.</summary>
     [Alias("EditUser")]
     Task<UserAnswer> EditUserAsync(UserEdit edit);
 
@@ -25,7 +25,6 @@ internal interface IUserGrain : IGrainWithIntegerKey
     Task<UserAnswer> RemoveUserAsync(string name);
 
     /// <summary>Returns a number that changes with the users, so that a backup can poll without filling the audit log.</summary>
-    /// <remarks>Silos before version 0.5.0 lack this method and the following ones.</remarks>
     [Alias("GetUsersVersion")]
     Task<long> GetUsersVersionAsync();
 

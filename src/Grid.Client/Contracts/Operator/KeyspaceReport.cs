@@ -46,10 +46,10 @@ public sealed record KeyspaceReport
     /// <summary>The number of evicted entries.</summary>
     [Id(12)] public long Evicted { get; init; }
 
-    /// <summary>The number of entries that have an expiry. A silo of version 0.3.0 reports none.</summary>
+    /// <summary>The number of entries that have an expiry.</summary>
     [Id(13)] internal long WithExpiry { get; init; }
 
-    /// <summary>The eviction policy that is in force, which a profile can set. Null from silos before version 0.8.0.</summary>
+    /// <summary>The eviction policy that is in force, which a profile can set.</summary>
     [Id(14)] internal string? Eviction { get; init; }
 }
 
@@ -73,9 +73,9 @@ public sealed record KeyspacePage
     /// <summary>The silos that did not respond in time. Their data is not counted.</summary>
     [Id(1)] public required IReadOnlyList<string> Silent { get; init; }
 
-    /// <summary>The keyspaces with stored settings, routing or indexes, even empty ones. Null if the silo is too old to list them.</summary>
+    /// <summary>The keyspaces with stored settings, routing or indexes, even empty ones.</summary>
     [Id(2)] internal string[]? Defined { get; init; }
 
-    /// <summary>The prefix rules by keyspace. Null if the silo is too old to have any.</summary>
+    /// <summary>The prefix rules by keyspace.</summary>
     [Id(3)] internal Dictionary<string, string>? PrefixRules { get; init; }
 }

@@ -83,10 +83,10 @@ public sealed record SyncWindowStatus
     /// <summary>The waiting silos that get the next snapshot, because of <c>Grid:MixedCohort</c> or <c>Grid:MaxCohort</c>.</summary>
     [Id(4)] public IReadOnlyList<string> LeftForNext { get; init; } = [];
 
-    /// <summary>The transport: diskless, disk, or delta for a delta sync. Null if the primary runs version 0.1.0.</summary>
+    /// <summary>The transport: diskless, disk, or delta for a delta sync.</summary>
     [Id(5)] public string? Transport { get; init; }
 
-    /// <summary>The members that received the snapshot without the dual channel. Null if the primary runs version 0.1.0.</summary>
+    /// <summary>The members that received the snapshot without the dual channel.</summary>
     [Id(6)] public IReadOnlyList<string>? SingleChannel { get; init; }
 
     /// <summary>The earlier snapshot of the same window that used another codec, or null if the window was not split by codec.</summary>
@@ -95,7 +95,7 @@ public sealed record SyncWindowStatus
     /// <summary>How long the window was open, in milliseconds, including its wait for one of the silo's sync slots.</summary>
     [Id(8)] public long OpenMs { get; init; }
 
-    /// <summary>The snapshot's size before compression. 0 until it is complete, for a delta sync, and from version 0.4.0.</summary>
+    /// <summary>The snapshot's size before compression. 0 until it is complete, and for a delta sync.</summary>
     [Id(9)] public long RawBytes { get; init; }
 
     /// <summary>The size that each member received for <see cref="RawBytes"/>.</summary>
@@ -137,7 +137,7 @@ public sealed record LinkStatus
     /// <summary>The bytes that the replica buffers until it has loaded the snapshot.</summary>
     [Id(9)] public long KeptBytes { get; init; }
 
-    /// <summary>The channel that carries the mutations: command_stream or shared_link. Null if the primary runs version 0.4.0.</summary>
+    /// <summary>The channel that carries the mutations: command_stream or shared_link.</summary>
     [Id(10)] public string? Channel { get; init; }
 
     /// <summary>The number of mutations that the command stream had carried when the replica caught up after its sync.</summary>

@@ -61,6 +61,6 @@ public sealed record SiloSamples
     /// <summary>The silo's version.</summary>
     [Id(4)] public string Version { get; init; } = "";
 
-    /// <summary>The activity of the silo's primaries. Null before version 0.5.0.</summary>
+    /// <summary>The activity of the silo's primaries.</summary>
     [Id(5)] internal KeyActivity? Activity { get; init; }
 }

@@ -22,7 +22,7 @@ public sealed record TransactionReport
     /// <summary>The silos that did not respond.</summary>
     [Id(3)] public IReadOnlyList<string> Silent { get; init; } = [];
 
-    /// <summary>The prefixes with the most transactions in the last five to ten minutes, most first. Null before version 0.4.0.</summary>
+    /// <summary>The prefixes with the most transactions in the last five to ten minutes, most first.</summary>
     [Id(4)] internal SharedPrefix[]? SharedPrefixes { get; init; }
 
     /// <summary>Returns the report without the keys of the keyspaces that the viewer may not read.</summary>

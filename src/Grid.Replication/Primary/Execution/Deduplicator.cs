@@ -39,7 +39,7 @@ internal sealed class Deduplicator(
         bool forgotten = run.Session is null ? run.Header.Client <= term.Copy.Sessions.EvictedUpTo : operation.Number < run.Session.Floor;
         if (forgotten)
         {
-            // A primary before version 0.5.0 may have executed a write again despite its logged result.
+            // In data that a version before 0.5.0 has stored, a write may have been executed again despite its logged result.
             if (!isRead || !results.TryAnswer(ref run, operation.Number))
                 run.Answer(OperationStatus.SessionExpired);
             return true;

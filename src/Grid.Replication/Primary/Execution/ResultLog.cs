@@ -7,7 +7,7 @@ namespace Grid.Replication.Primary.Execution;
 /// <summary>Replicates the results of operations without effect, and answers their retries on any later primary.</summary>
 /// <remarks>
 /// A result is the reply of a compound mutation without changes. It belongs to the client's second session, the <i>result session</i>,
-/// because a primary before version 0.5.0 would report any record in the first one as a successful write.
+/// because a record in the first one stands for an applied write.
 /// </remarks>
 internal sealed class ResultLog(PrimaryTerm term, BatchExecutor executor)
 {

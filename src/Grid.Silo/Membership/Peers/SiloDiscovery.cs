@@ -102,7 +102,7 @@ internal sealed partial class SiloDiscovery(
     /// <returns>Whether the silo runs Grid, or null if that is still unknown.</returns>
     private async Task<bool?> AskAsync(SiloAddress silo)
     {
-        // The manifest cannot prove the opposite: up to version 0.5.0, a reference to the package was enough to list the grains.
+        // The manifest can only prove that Grid is absent. A silo can list the grains without running Grid.
         if (manifests.Current.Silos.TryGetValue(silo, out GrainManifest? manifest) && !manifest.Grains.ContainsKey(ShardType))
             return false;
         try

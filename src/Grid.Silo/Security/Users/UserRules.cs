@@ -28,7 +28,7 @@ internal static class UserRules
         if (isNew && users.Count >= UsersMax)
             return Not($"a cluster can have at most {UsersMax} users");
 
-        // Tools before version 0.5.0 send this for a change of the password alone.
+        // The caller probably means to change only the password.
         if (before is { Grants.Count: > 0 } && user is { Password.Length: > 0, Grants.Count: 0 })
             return Not("this would also remove all of the user's permissions; repeat them, or use 'grid user password'");
         if (FindProblem(user.Password.Length > 0 ? user.Password : null, user.Grants) is { } problem)

@@ -59,15 +59,15 @@ internal sealed class FrameWorkload : IWorkload
     /// <summary>Gives each silo so many shards that it commits in groups.</summary>
     public static SimPlan WithGroups(SimPlan plan) => plan with { Silos = 3, Shards = 45, ChaosMs = 700 };
 
-    /// <summary>Gives one silo one-way connections or none, until it is upgraded. Only the network fails.</summary>
-    public static SimPlan WithOlderSilo(SimPlan plan) => WithPairs(plan) with
+    /// <summary>Gives one silo one-way connections or none for a while. Only the network fails.</summary>
+    public static SimPlan WithLimitedRoutes(SimPlan plan) => WithPairs(plan) with
     {
         Script = static world =>
         {
-            SimPairs older = world.Faults.Pick(world.Silos).Pairs!;
-            older.Version = world.Seed % 2 == 0 ? PairVersion.CallsOnly : PairVersion.OneWayConnections;
+            SimPairs limited = world.Faults.Pick(world.Silos).Pairs!;
+            limited.Routes = world.Seed % 2 == 0 ? BestRoute.CallsOnly : BestRoute.OneWayConnections;
             world.Workload = new FrameWorkload(world, hasSlowShard: false);
-            world.After(world.Plan.ChaosMs * 700L, null, () => older.Version = PairVersion.Duplex);
+            world.After(world.Plan.ChaosMs * 700L, null, () => limited.Routes = BestRoute.Duplex);
         },
     };
 

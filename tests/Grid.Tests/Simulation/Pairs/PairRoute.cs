@@ -23,7 +23,7 @@ internal sealed class PairRoute(SimSilo from, string target, int lane) : IPairPe
 
     public RequestConnection? FindConnection() => _duplex is { IsOpen: true } ? _duplex : _own;
 
-    /// <summary>Opens the connection that the silos' versions allow if there is none, and sometimes resets an open one.</summary>
+    /// <summary>Opens the connection that both silos allow if there is none, and sometimes resets an open one.</summary>
     public void Maintain(SimSilo to)
     {
         if (FindConnection() is not { IsOpen: true })
@@ -70,13 +70,13 @@ internal sealed class PairRoute(SimSilo from, string target, int lane) : IPairPe
 
     private void Connect(SimSilo to)
     {
-        PairVersion version = from.Pairs!.Version < to.Pairs!.Version ? from.Pairs.Version : to.Pairs.Version;
-        if (version == PairVersion.CallsOnly || !_world.Reaches(from, to) || !_world.Reaches(to, from))
+        BestRoute best = from.Pairs!.Routes < to.Pairs!.Routes ? from.Pairs.Routes : to.Pairs.Routes;
+        if (best == BestRoute.CallsOnly || !_world.Reaches(from, to) || !_world.Reaches(to, from))
             return;
         if (lane > 0)
             _world.Count(lane < to.Pairs.Lanes.Count ? "CommonLane" : "OneSidedLane");
         bool isOpener = from.Index < to.Index;
-        bool isDuplex = version == PairVersion.Duplex && isOpener;
+        bool isDuplex = best == BestRoute.Duplex && isOpener;
         _socket = new SimSocket(from, to)
         {
             ResetsServer = true,
@@ -97,8 +97,8 @@ internal sealed class PairRoute(SimSilo from, string target, int lane) : IPairPe
     }
 }
 
-/// <summary>The best route between silos that a version supports.</summary>
-internal enum PairVersion
+/// <summary>The best route between silos that is available.</summary>
+internal enum BestRoute
 {
     CallsOnly,
     OneWayConnections,

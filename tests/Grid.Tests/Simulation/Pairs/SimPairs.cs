@@ -29,8 +29,8 @@ internal sealed class SimPairs : ISiloRoutes, ILogger<PairSender>
 
     public PairSender Sender { get; }
 
-    /// <summary>An older silo is modeled by its routes, and runs the current code.</summary>
-    public PairVersion Version { get; set; } = PairVersion.Duplex;
+    /// <summary>The best route that the silo can open or accept.</summary>
+    public BestRoute Routes { get; set; } = BestRoute.Duplex;
 
     /// <summary>The number of items that the current read or call has delivered so far.</summary>
     public int ItemsInRead { get; set; }
