@@ -2,7 +2,7 @@ using Grid.Client;
 
 namespace Grid.Cluster.Tests.Upgrades.OldClients;
 
-/// <summary>The calls that version 0.2.0 added: collections, topics, queries and indexes.</summary>
+/// <summary>Calls for collections, topics, queries and indexes.</summary>
 internal static class CollectionCalls
 {
     public static async Task RunAsync(IGrid grid, string name)

@@ -2,7 +2,7 @@ using Grid.Client;
 
 namespace Grid.Cluster.Tests.Upgrades.OldClients;
 
-/// <summary>The calls of the first release: entries, versions, expiry, counters, batches of keys and scans.</summary>
+/// <summary>Calls for entries, versions, expiry, counters, batches of keys and scans.</summary>
 internal static class EntryCalls
 {
     public const int KeyCount = 200;

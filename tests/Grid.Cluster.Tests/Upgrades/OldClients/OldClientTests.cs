@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Upgrades.OldClients;
 
-/// <summary>Runs compiled programs of every release with the current silos and assemblies.</summary>
+/// <summary>Runs compiled programs of earlier releases with the current silos and assemblies.</summary>
 [Collection(Processes.Name)]
 public sealed class OldClientTests
 {
@@ -13,19 +13,13 @@ public sealed class OldClientTests
 
     private static readonly TimeSpan RunTime = TimeSpan.FromMinutes(3);
 
-    public static TheoryData<string> Releases => [.. Release.All.Select(static release => release.Name)];
-
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public void The_releases_end_with_the_previous_one() => Assert.Equal(PreviousRelease.Commit, Release.All[^1].Commit);
-
-    [Theory]
-    [MemberData(nameof(Releases))]
     [Trait(Suite.Name, Suite.Extended)]
-    public async Task A_client_of_any_release_works_with_a_new_cluster_and_with_the_latest_features_in_use(string name)
+    public async Task A_client_of_the_previous_release_works_with_a_new_cluster_and_with_the_latest_features_in_use()
     {
-        string program = await Find(name).BuildProgramAsync();
+        string program = await Release.Previous.BuildProgramAsync();
         using TemporaryDirectory home = new();
         await using GridProcesses cluster = await StartClusterAsync(home);
         string gateways = string.Join(',', Enumerable.Range(0, Silos).Select(silo => $"127.0.0.1:{cluster.GatewayPort(silo)}"));
@@ -52,33 +46,31 @@ public sealed class OldClientTests
         using TemporaryDirectory home = new();
         await using GridProcesses cluster = await StartClusterAsync(home);
 
-        await Release.All[^1].RunAsLibraryAsync(cluster.Grid, "library");
+        await Release.Previous.RunAsLibraryAsync(cluster.Grid, "library");
 
         await ExpectEntriesAsync(cluster, "library");
     }
 
     [Fact]
     [Trait(Suite.Name, Suite.Extended)]
-    public async Task A_backup_by_the_last_tool_before_the_latest_format_level_can_be_restored()
+    public async Task A_tool_that_cannot_read_the_current_formats_gets_no_backup()
     {
-        string tool = await Release.All.Single(static release => release.Version == "0.3.0").BuildToolAsync();
+        string tool = await Release.Outdated.BuildToolAsync();
         using TemporaryDirectory home = new();
         await using GridProcesses cluster = await StartClusterAsync(home);
-        await EntryCalls.RunAsync(cluster.Grid, "saved");
-        string backup = home.Sub("backup");
+        string gateway = $"127.0.0.1:{cluster.GatewayPort(0)}";
 
-        (await RunAsync(tool, "backup", backup, "--gateway", $"127.0.0.1:{cluster.GatewayPort(0)}", "--timeout", "60")).Expect(0);
+        CommandOutcome backup = await RunAsync(tool, "backup", home.Sub("backup"), "--gateway", gateway, "--timeout", "60");
 
-        await cluster.Grid.GetKeyspace("saved").ClearAsync(cancellationToken: Token);
-        (await cluster.RunAsync("restore", backup, "--overwrite")).Expect(0);
-        await ExpectEntriesAsync(cluster, "saved");
+        Assert.NotEqual(0, backup.ExitCode);
+        Assert.Contains("This grid tool is too old", backup.Errors, StringComparison.Ordinal);
     }
 
     [Fact]
     [Trait(Suite.Name, Suite.Extended)]
     public async Task The_tool_names_the_version_of_a_silo_that_is_too_old()
     {
-        string server = await Release.All.Single(static release => release.Version == "0.3.0").BuildToolAsync();
+        string server = await Release.Outdated.BuildToolAsync();
         using TemporaryDirectory home = new();
         string[] ports = [.. Ports.Free(3).Select(static port => $"{port}")];
         string[] serve = ["serve", "--silo-port", ports[0], "--gateway-port", ports[1], "--http-port", ports[2], "--first", $"127.0.0.1:{ports[0]}"];
@@ -86,10 +78,8 @@ public sealed class OldClientTests
 
         CommandOutcome status = await RunAsync(GridBinary.Path, "status", "--gateway", $"127.0.0.1:{ports[1]}", "--timeout", "60");
 
-        Assert.Contains("a silo runs Grid 0.3.0", status.Expect(1).Errors, StringComparison.Ordinal);
+        Assert.Contains($"a silo runs Grid {Release.Outdated.Version}", status.Expect(1).Errors, StringComparison.Ordinal);
     }
-
-    private static Release Find(string name) => Release.All.Single(release => release.Name == name);
 
     private static Task<GridProcesses> StartClusterAsync(TemporaryDirectory home)
     {

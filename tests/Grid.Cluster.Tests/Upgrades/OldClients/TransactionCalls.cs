@@ -2,7 +2,7 @@ using Grid.Client;
 
 namespace Grid.Cluster.Tests.Upgrades.OldClients;
 
-/// <summary>The calls that version 0.3.0 added: transactions across shards.</summary>
+/// <summary>Calls for transactions across shards.</summary>
 internal static class TransactionCalls
 {
     private const int Accounts = 12;

@@ -2,7 +2,7 @@ using Grid.Client;
 
 namespace Grid.Cluster.Tests.Upgrades.OldClients;
 
-/// <summary>The calls that the second release added: locks, watches and persisted writes.</summary>
+/// <summary>Calls for locks, watches and persisted writes.</summary>
 internal static class WatchCalls
 {
     public static async Task RunAsync(IGrid grid, string name)
