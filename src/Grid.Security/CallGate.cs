@@ -25,9 +25,6 @@ internal sealed class CallGate(
 
     private readonly ConcurrentDictionary<string, Caller> _guests = new(StringComparer.Ordinal);
 
-    /// <summary>Whether clients must go through a silo's front, which is the case if users or client limits are configured.</summary>
-    public bool HasUsers => callers.Users.HasUsers || limits.IsOn;
-
     /// <summary>Identifies the client that calls a silo's front. Its requests are authorized one by one, as on a connection.</summary>
     /// <returns>Null if the caller needs no login.</returns>
     public async ValueTask<Caller?> IdentifyAtFrontAsync(IIncomingGrainCallContext call)

@@ -46,9 +46,7 @@ public sealed record FrontInfo(
     [property: Id(1)] string[] Silos,
     [property: Id(2)] int[] SiloOfShard)
 {
-    /// <summary>Whether the cluster has users, in which case clients can reach shards only through fronts.</summary>
-    [Id(3)]
-    public bool HasUsers { get; init; }
+    // Version 0.8.0 sends field 3.
 
     /// <summary>
     /// The gateway address (<c>ADDRESS:PORT</c>) on which the silo accepts bundle connections, or null if it accepts none.

@@ -23,11 +23,7 @@ public sealed record ClusterInfo(
     [property: Id(2)] int ValueBytesMax,
     [property: Id(3)] string Version)
 {
-    /// <summary>Whether the cluster has users, in which case clients can reach shards only through <see cref="IFrontGrain"/>.</summary>
-    [Id(4)]
-    public bool HasUsers { get; init; }
-
-    // Version 0.8.0 sends field 5.
+    // Version 0.8.0 sends fields 4 and 5.
 
     /// <summary>The cluster's format level, or 0 while the silo starts. A client of version 0.8.0 checks it.</summary>
     [Id(6)]

@@ -30,7 +30,6 @@ internal sealed class ManagementGrain(GridSettings settings, CallGate gate, Clus
         GridOptions options = settings.Current;
         ClusterInfo info = new(options.ShardCount, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, Version)
         {
-            HasUsers = gate.HasUsers,
             FormatLevel = format.IsRaised ? FormatLevels.Current : 0,
         };
         return new(info.With(options.Routing));

@@ -1,5 +1,4 @@
 using Grid.Client.Contracts;
-using Grid.Security;
 
 namespace Grid.Silo.Requests;
 
@@ -15,15 +14,9 @@ internal sealed class ClientRoutes
     private readonly Action _notify;
     private FrontInfo? _latest;
 
-    public ClientRoutes(PrimaryMap primaries, CallGate gate, ClientListener listener)
+    public ClientRoutes(PrimaryMap primaries, ClientListener listener)
         : this(
-            () => primaries.Describe() with
-            {
-                HasUsers = gate.HasUsers,
-                BundleAddress = listener.Address,
-                Lanes = listener.Lanes,
-                AcceptsReads = true,
-            },
+            () => primaries.Describe() with { BundleAddress = listener.Address, Lanes = listener.Lanes, AcceptsReads = true },
             listener.NotifyRoutesChanged) =>
         primaries.Updated += () =>
         {

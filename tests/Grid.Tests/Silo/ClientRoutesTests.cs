@@ -25,7 +25,6 @@ public sealed class ClientRoutesTests
     [Theory]
     [InlineData(nameof(FrontInfo.Silos))]
     [InlineData(nameof(FrontInfo.SiloOfShard))]
-    [InlineData(nameof(FrontInfo.HasUsers))]
     [InlineData(nameof(FrontInfo.BundleAddress))]
     public void A_change_and_its_reversal_are_each_reported_once(string property)
     {
@@ -34,7 +33,6 @@ public sealed class ClientRoutesTests
         {
             nameof(FrontInfo.Silos) => _current with { Silos = ["a", "c"] },
             nameof(FrontInfo.SiloOfShard) => _current with { SiloOfShard = [0, 0] },
-            nameof(FrontInfo.HasUsers) => _current with { HasUsers = true },
             _ => _current with { BundleAddress = null },
         };
         _routes.Refresh();
