@@ -83,7 +83,7 @@ internal static class LoginFrame
         ReadResult read = await input.ReadAtLeastAsync(HeadBytes, cancellation).ConfigureAwait(false);
         (int mark, byte kind, int length) = read.Buffer.Length < HeadBytes ? default : ReadHead(read.Buffer);
         if (mark != Mark || length > TextBytesMax)
-            throw new InvalidDataException("The peer does not support authentication: it is not a silo, or it runs an earlier version.");
+            throw new InvalidDataException("The peer does not support authentication: it is not a silo of a supported version.");
         input.AdvanceTo(read.Buffer.Start);
         read = await input.ReadAtLeastAsync(HeadBytes + length, cancellation).ConfigureAwait(false);
         if (read.Buffer.Length < HeadBytes + length)

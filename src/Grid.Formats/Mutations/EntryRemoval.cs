@@ -4,7 +4,7 @@ namespace Grid.Formats.Mutations;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum EntryRemoval : byte
 {
-    /// <summary>A client deleted the entry, or an earlier version removed it without recording a reason.</summary>
+    /// <summary>A client deleted the entry, or an earlier version has stored its removal without a reason.</summary>
     Deleted = 0,
 
     /// <summary>The entry expired.</summary>

@@ -184,7 +184,7 @@ public readonly ref struct Mutation
 
     /// <summary>
     /// Writes a mutation that removes an expired or evicted entry. The reason is encoded as redundant zero groups in the key length varint,
-    /// so earlier versions read the same length.
+    /// which do not change its value.
     /// </summary>
     public static int WriteRemoval(Span<byte> log, int keyspace, ReadOnlySpan<byte> key, EntryRemoval removal)
     {

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Grid.Formats.Operations;
 
-/// <summary>The number in the result for each keyspace of a <see cref="CacheLeaseRequest"/>. Earlier primaries return 0 or 1.</summary>
+/// <summary>The number in the result for each keyspace of a <see cref="CacheLeaseRequest"/>.</summary>
 internal enum CacheAccess
 {
     /// <summary>The holder may cache the keyspace.</summary>

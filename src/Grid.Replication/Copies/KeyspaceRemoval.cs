@@ -2,10 +2,7 @@ using Grid.Formats.Mutations;
 
 namespace Grid.Replication.Copies;
 
-/// <summary>
-/// Encodes the removal of an empty keyspace as a delete of the empty key, which no entry can have. Earlier versions find nothing to delete
-/// and keep the empty keyspace.
-/// </summary>
+/// <summary>Encodes the removal of an empty keyspace as a delete of the empty key, which no entry can have.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyspaceRemoval
 {

@@ -55,9 +55,7 @@ internal static class LimitCensus
         };
     }
 
-    /// <summary>
-    /// Uses the newest cluster-wide settings if silos differ. The others have not loaded them yet or run an earlier version.
-    /// </summary>
+    /// <summary>Uses the newest cluster-wide settings if silos differ. The others have not loaded them yet.</summary>
     private static LimitedKeyspace Sum(LimitedKeyspace one, LimitedKeyspace other) => (other.SettingsVersion > one.SettingsVersion ? other : one) with
     {
         Entries = one.Entries + other.Entries,

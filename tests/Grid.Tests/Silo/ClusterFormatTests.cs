@@ -164,7 +164,8 @@ public sealed class ClusterFormatTests : IDisposable
             .AddSingleton(options).AddSingleton(new EventRing("127.0.0.1:1@1", _time)).AddSingleton<TimeProvider>(_time)
             .AddSingleton<IClusterMembershipService>(members).AddSingleton<ILocalSiloDetails>(new FakeSilo()).AddSingleton<SiloMembership>()
             .AddSingleton<FailureReporter>().AddSingleton<ShardRecordStore>().AddSingleton<DevelopmentTable>().AddSingleton<PagePool>()
-            .AddSingleton(NodeServices.CreateCopies).AddSingleton<GridSettings>().AddSingleton<ClusterBootstrap>().AddSingleton<ClusterFormat>()
+            .AddSingleton(NodeServices.CreateCopies).AddSingleton<GridSettings>().AddSingleton<ClusterBootstrap>()
+            .AddSingleton<ClusterFormat>()
             .BuildServiceProvider();
         _silos.Add(services);
         await services.GetRequiredService<ClusterBootstrap>().CheckAsync();

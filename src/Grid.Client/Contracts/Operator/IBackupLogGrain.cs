@@ -84,6 +84,6 @@ internal sealed record BackupLogReply
     /// <summary>The silo's wall-clock time when the read ended.</summary>
     [Id(6)] public long UnixMs { get; init; }
 
-    /// <summary>Always true. Without it, a tool that is no longer supported would record rounds without cuts, and report no error.</summary>
+    /// <summary>Always true. Without it, an unsupported tool would silently record rounds without cuts.</summary>
     [Id(7)] public bool SupportsCuts { get; init; }
 }

@@ -184,7 +184,7 @@ public sealed class NearCacheTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(Decline.OlderVersion)]
+    [InlineData(Decline.NoProof)]
     [InlineData(Decline.Permission)]
     public async Task A_primary_that_declines_empties_the_cache_and_is_asked_again_later(Decline decline)
     {
@@ -301,7 +301,7 @@ public sealed class NearCacheTests : IAsyncDisposable
     public enum Decline
     {
         None,
-        OlderVersion,
+        NoProof,
         Permission,
     }
 
@@ -375,8 +375,8 @@ public sealed class NearCacheTests : IAsyncDisposable
             if (Declines == Decline.Permission)
                 reader.Refuse(request.WritableSpan);
 
-            // Version 0.2.0 ignores the flags, which follow the name of the keyspace and the kind.
-            if (Declines == Decline.OlderVersion)
+            // Without its flags, which follow the name of the keyspace and the kind, the poll gets no proof.
+            if (Declines == Decline.NoProof)
                 request.WritableSpan[request.Span.IndexOf([.. poll.Keyspace, (byte)OperationKind.Changes]) + poll.Keyspace.Length + 1] = 0;
         }
     }

@@ -146,7 +146,8 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
     public Task<IBackupGrain> OpenAsync(int shard, bool again, CancellationToken cancellation)
     {
         Opening?.Invoke(shard);
-        return Task.FromResult<IBackupGrain>(new Reading(new CopyBackup(_host, shard, static () => long.MaxValue, _threads, _rateLimiter, TimeProvider.System), Branches));
+        CopyBackup backup = new(_host, shard, static () => long.MaxValue, _threads, _rateLimiter, TimeProvider.System);
+        return Task.FromResult<IBackupGrain>(new Reading(backup, Branches));
     }
 
     /// <summary>Reads one shard's log as its primary does for a continuous backup.</summary>
