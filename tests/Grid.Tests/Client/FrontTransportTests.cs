@@ -1,7 +1,6 @@
 using System.Reflection;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
-using Grid.Formats.Operations;
 using Grid.Transport;
 using Xunit;
 

@@ -3,7 +3,6 @@ using System.Threading.Channels;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Routes;
-using Grid.Formats.Operations;
 using Grid.Testing;
 using Grid.Tests.Transport;
 using Grid.Transport;
