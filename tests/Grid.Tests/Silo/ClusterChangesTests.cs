@@ -100,5 +100,5 @@ public sealed class ClusterChangesTests : IDisposable
         return [.. _turns.Reported.Select(static reported => reported is SiloMembership.View view ? view.Active : reported)];
     }
 
-    private static SiloFacts Facts() => new(Other.ToParsableString(), "", 100, false, false, 0) { Slowness = SlownessFacts.From(default) };
+    private static SiloFacts Facts() => new(Other.ToParsableString(), "", 100, false, false, 0) { Protocol = SiloProtocol.Current };
 }

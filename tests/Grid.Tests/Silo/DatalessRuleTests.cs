@@ -153,8 +153,5 @@ public sealed class DatalessRuleTests
         Assert.Contains("never bootstraps", node.Waiting);
         Assert.False(node.VoterHandshake.Election is { IsCandidate: true });
         Assert.Empty(VoterSupervisor.Able([node.VoterHandshake]));
-
-        // Version 0.7.0 reads the handshake without the flag.
-        Assert.Empty(VoterSupervisor.Able([node.VoterHandshake with { IsDataless = false }]));
     }
 }

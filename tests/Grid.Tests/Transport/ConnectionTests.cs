@@ -155,7 +155,7 @@ public sealed class ConnectionTests
     [Fact]
     public void Requests_above_the_limits_are_not_sent()
     {
-        Assert.False(_connection.TrySend(0, Frame.Copy(new byte[Frame.MaxRequestBytes + 1]), new ReplyTask(), inline: false));
+        Assert.False(_connection.TrySend(FrameKind.Query, Frame.Copy(new byte[Frame.MaxRequestBytes + 1]), new ReplyTask(), inline: false));
         for (int i = 0; i < RequestTable.MaxRequests; i++)
             _ = Send([1]);
         Assert.False(_connection.TrySend(0, Frame.Copy([1]), new ReplyTask(), inline: false));
