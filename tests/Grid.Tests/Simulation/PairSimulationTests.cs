@@ -34,7 +34,7 @@ public sealed class PairSimulationTests(ITestOutputHelper output)
         SeedRun.Pass(output, 2, plan => FrameWorkload.WithGroups(FaultProfile.For(profile, plan))).Expect(timesPerSeed: 1, "GroupCommit");
 
     [Fact]
-    public void Links_survive_broken_connections_and_an_upgrade_among_silos_of_different_versions() =>
+    public void Links_survive_broken_connections_and_a_silo_with_limited_routes() =>
         Pass(FaultProfile.MixedRoutes, RandomSeeds, "DuplexRead", "OneWayRead", "PairCall", "PairReset")
             .Expect(timesPerSeed: 0, "PairCallFailed");
 
