@@ -1,7 +1,6 @@
 using System.Reflection;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
-using Grid.Formats.Operations;
 using Grid.Transport;
 using Xunit;
 
@@ -30,7 +29,7 @@ public sealed class FrontTransportTests
     {
         if (call.ReturnType == typeof(IGridManagementGrain))
         {
-            ClusterInfo info = new(1, 1, 1, "played") { FormatLevel = FormatLevels.Current };
+            ClusterInfo info = new(1, 1, 1, "played");
             return Played.Of<IGridManagementGrain>((_, _) => new ValueTask<ClusterInfo>(info));
         }
 
