@@ -8,14 +8,12 @@ using Grid.Client.Security;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
 using Grid.Server.Telemetry;
-using Grid.Silo.Features;
 using Grid.Silo.Shards;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Metadata;
 using StackExchange.Redis;
 
 namespace Grid.Server.Clusters;
@@ -45,7 +43,7 @@ internal sealed class ClusterConnection : IAsyncDisposable
 
     public IServiceProvider Services => _host.Services;
 
-    /// <summary>Connects within the plan's timeout.</summary>
+    /// <summary>Connects, and checks the version of a silo. Each step has the plan's timeout.</summary>
     /// <exception cref="CommandException">No silo responded, or the silos are too old for this tool.</exception>
     public static async Task<ClusterConnection> OpenAsync(ConnectPlan plan, CancellationToken cancellation)
     {
@@ -56,6 +54,7 @@ internal sealed class ClusterConnection : IAsyncDisposable
         {
             await host.StartAsync(deadline.Token);
             ClusterConnection cluster = new(host, plan);
+            deadline.CancelAfter(plan.Timeout);
             await cluster.CheckVersionAsync(deadline.Token);
             return cluster;
         }
@@ -88,13 +87,11 @@ internal sealed class ClusterConnection : IAsyncDisposable
         _host.Dispose();
     }
 
-    /// <summary>Asks for the version only if no silo has a grain that all supported versions have, so most commands save the call.</summary>
     private async Task CheckVersionAsync(CancellationToken cancellation)
     {
-        GrainManifest[] silos = [.. Services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Values];
-        bool mayBeOutdated = silos.Any(static silo => silo.Grains.ContainsKey(GrainType.Create(ShardDirectory.ShardType)))
-            && !silos.Any(static silo => silo.Grains.ContainsKey(GrainType.Create(RestoreGrain.Type)));
-        if (mayBeOutdated && SupportedSilos.FindProblem(await DescribeAsync(cancellation)) is { } problem)
+        bool hasGridSilos = Services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Values
+            .Any(static silo => silo.Grains.ContainsKey(GrainType.Create(ShardDirectory.ShardType)));
+        if (hasGridSilos && SupportedSilos.FindProblem(await DescribeAsync(cancellation)) is { } problem)
             throw new CommandException(ExitCode.Failed, problem);
     }
 
