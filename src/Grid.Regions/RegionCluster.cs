@@ -1,3 +1,4 @@
+using Grid.Client.Compatibility;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Following.Links;
@@ -33,15 +34,13 @@ internal sealed class RegionCluster(IGrainFactory grains, INodeSettings settings
     }
 
     /// <summary>Waits until every shard has a primary, and describes the cluster.</summary>
+    /// <exception cref="InvalidOperationException">A shard has no primary, or another cluster's version is too old.</exception>
     public async Task<RegionDescription> DescribeAsync(FollowLink link, CancellationToken cancellation)
     {
+        if (connection is not null)
+            await CheckVersionAsync(cancellation);
         RoutedKeyspace[] keyspaces = KeyspacesOf(link);
-        RegionDescription found = await RetryAsync(() => Grain.DescribeRegionAsync(keyspaces), cancellation);
-
-        // A source of version 0.3.0 does not compare the prefix rules.
-        IEnumerable<string?> problems =
-            keyspaces.Zip(found.Keyspaces, static (own, theirs) => SourceRules.FindRuleProblem(own, theirs.PrefixRules));
-        return found with { RoutingProblem = found.RoutingProblem ?? problems.FirstOrDefault(static problem => problem is not null) };
+        return await RetryAsync(() => Grain.DescribeRegionAsync(keyspaces), cancellation);
     }
 
     /// <inheritdoc cref="IRegionGrain.TakeCutAsync"/>
@@ -73,6 +72,16 @@ internal sealed class RegionCluster(IGrainFactory grains, INodeSettings settings
     }
 
     public ValueTask DisposeAsync() => connection?.DisposeAsync() ?? default;
+
+    private async Task CheckVersionAsync(CancellationToken cancellation)
+    {
+        ClusterInfo info = await WaitAsync(grains.GetGrain<IGridManagementGrain>(0).GetClusterInfo().AsTask(), cancellation);
+        if (SupportedSilos.FindProblem(info) is not null)
+        {
+            throw new InvalidOperationException(
+                $"The source runs Grid {info.Version}, but a link needs {SupportedSilos.OldestVersion} or later. Upgrade the source.");
+        }
+    }
 
     private async Task<T> RetryAsync<T>(Func<Task<T>> call, CancellationToken cancellation)
     {

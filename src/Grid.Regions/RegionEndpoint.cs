@@ -62,7 +62,6 @@ internal sealed class RegionEndpoint(
                 return heads!;
         }
 
-        throw new InvalidOperationException(
-            $"Shard {Array.IndexOf(heads, null)} has no primary, or its silo has an earlier release; see 'grid status'.");
+        throw new InvalidOperationException($"Shard {Array.IndexOf(heads, null)} has no primary; see 'grid status'.");
     }
 }
