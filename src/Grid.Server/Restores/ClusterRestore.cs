@@ -40,7 +40,7 @@ internal sealed class ClusterRestore(
             .OfType<KeyspaceDefinition>(),
     ];
 
-    /// <summary>Plans the restore, and reports its warnings. A restore that earlier releases allowed runs online if it must.</summary>
+    /// <summary>Plans the restore, and reports its warnings. It runs online if the user may not close the keyspaces.</summary>
     /// <exception cref="CommandException">The restore is refused.</exception>
     public async Task<RestorePlan> PlanAsync(IEnumerable<string> written, CancellationToken cancellation)
     {
@@ -60,8 +60,6 @@ internal sealed class ClusterRestore(
         survey.Capacity?.Demand(plan.Closed, settings.Mode);
         if (survey.Capacity is { } capacity && settings.Mode is RestoreMode.Overwrite or RestoreMode.Missing)
             await capacity.DemandForMergeAsync(plan.Closed, names => MeasureGrowthAsync(names, cancellation));
-        if (!survey.HasCurrentSilos)
-            plan.Readable.Clear();
         if (survey.Obstacle is not null || settings.IsOnline)
         {
             plan.Warnings.Add("callers and consumers can act on partly restored data, and a new cluster can reuse versions and fencing " +
@@ -102,7 +100,7 @@ internal sealed class ClusterRestore(
         await WriteWithProgressAsync(session, request, plan, cancellation);
         await definitions.CompleteAsync(cancellation);
         TimeSpan took = Stopwatch.GetElapsedTime(began);
-        if (Initial is { IsRecorded: true })
+        if (Initial is not null)
             await Initial.CompleteAsync(added ?? [], cancellation);
         else if (added is { Length: > 0 })
             await BackupUsers.AddAsync(cluster, added, cancellation);

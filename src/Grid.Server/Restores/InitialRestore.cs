@@ -3,7 +3,6 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Transfer;
-using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Server.Restores;
@@ -32,12 +31,10 @@ internal sealed record StartedRestore(string Source, int Backup, DateTimeOffset?
 /// <summary>Makes <c>grid restore --once</c> safe to repeat for the life of a cluster. See src/docs/internals/backup.md.</summary>
 internal sealed class InitialRestore
 {
-    /// <summary>Null while a silo is older than version 0.7.0. The state then stays unknown.</summary>
-    private readonly IInitialRestoreGrain? _grain;
-
+    private readonly IInitialRestoreGrain _grain;
     private readonly string? _state;
 
-    private InitialRestore(ClusterConnection cluster, IInitialRestoreGrain? grain, string? state, RemainingRestore remaining)
+    private InitialRestore(ClusterConnection cluster, IInitialRestoreGrain grain, string? state, RemainingRestore remaining)
     {
         Cluster = cluster;
         _grain = grain;
@@ -48,9 +45,6 @@ internal sealed class InitialRestore
     public ClusterConnection Cluster { get; }
 
     public RemainingRestore Remaining { get; }
-
-    /// <summary>Whether the cluster can record the restore.</summary>
-    public bool IsRecorded => _grain is not null;
 
     /// <summary>Why <see cref="Remaining"/> is <see cref="RemainingRestore.Nothing"/>.</summary>
     public string SkipReason => _state is null
@@ -81,33 +75,30 @@ internal sealed class InitialRestore
     /// <exception cref="CommandException">Another restore has run in the meantime.</exception>
     public async Task DemandUnchangedAsync(CancellationToken cancellation)
     {
-        if (_grain is not null && await RestoreRetry.RunAsync(_ => _grain.GetInitialRestoreAsync(), cancellation) != _state)
+        if (await RestoreRetry.RunAsync(_ => _grain.GetInitialRestoreAsync(), cancellation) != _state)
             throw new CommandException(ExitCode.Failed, "nothing was written, because another restore has run. Run the command again.");
     }
 
     /// <summary>Records that all entries count as written whenever no keyspace is closed.</summary>
     public Task StartAsync(StartedRestore started, CancellationToken cancellation) =>
-        RestoreRetry.RunAsync(() => _grain?.StartInitialRestoreAsync(started.ToJson()) ?? Task.CompletedTask, cancellation);
+        RestoreRetry.RunAsync(() => _grain.StartInitialRestoreAsync(started.ToJson()), cancellation);
 
-    /// <summary>Adds users and records the end. It requires <see cref="IsRecorded"/>.</summary>
+    /// <summary>Adds users and records the end.</summary>
     public Task CompleteAsync(UserRecord[] missingUsers, CancellationToken cancellation) =>
-        RestoreRetry.RunAsync(() => _grain!.CompleteInitialRestoreAsync(missingUsers), cancellation);
+        RestoreRetry.RunAsync(() => _grain.CompleteInitialRestoreAsync(missingUsers), cancellation);
 
     private static async Task<InitialRestore> ReadOnceAsync(
         ClusterConnection cluster, string location, Action<string> note, CancellationToken cancellation)
     {
-        ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-        IInitialRestoreGrain? grain = RestoreSurvey.AllSilosHave(cluster, status, InitialRestoreGrain.Type)
-            ? cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IInitialRestoreGrain>(0)
-            : null;
-        string? state = grain is null ? null : await grain.GetInitialRestoreAsync();
+        IInitialRestoreGrain grain = cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IInitialRestoreGrain>(0);
+        string? state = await grain.GetInitialRestoreAsync();
         string?[] sources = [location, StartedRestore.Parse(state)?.Source];
         FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, cancellation);
         bool isClosed = Array.Exists(links, link => link.IsRestore && sources.Contains(link.Source));
         bool hasEntries = state is null && (await RestoreSurvey.ListKeyspacesAsync(cluster, cancellation))
             .Any(static keyspace => keyspace.Entries > 0);
         RemainingRestore remaining = Decide(state, isClosed, hasEntries);
-        if (remaining == RemainingRestore.Nothing && state is null && grain is not null)
+        if (remaining == RemainingRestore.Nothing && state is null)
             await TryRecordAsync(grain, note);
         return new InitialRestore(cluster, grain, state, remaining);
     }

@@ -3,9 +3,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Keyspaces;
 using Grid.Server.Clusters;
 using Grid.Server.Transfer;
-using Grid.Silo.Operators;
-using Microsoft.Extensions.DependencyInjection;
-using Orleans.Metadata;
 
 namespace Grid.Server.Restores;
 
@@ -16,21 +13,8 @@ internal sealed class RestoreSurvey(
     /// <summary>Why the keyspaces cannot be closed, or null. Available after <see cref="ReadAsync"/>.</summary>
     public string? Obstacle { get; private set; }
 
-    /// <summary>Whether all silos evict from closed keyspaces and can serve their unchanged entries, as from version 0.7.0.</summary>
-    public bool HasCurrentSilos { get; private set; }
-
     /// <summary>The memory for the described keyspaces, or null if it is unlimited or unknown.</summary>
     public RestoreCapacity? Capacity { get; private set; }
-
-    public static bool AllSilosHave(ClusterConnection cluster, ClusterStatus status, string grainType)
-    {
-        IClusterManifestProvider manifests = cluster.Services.GetRequiredService<IClusterManifestProvider>();
-        return !status.Silos.Any(silo => silo.State != "Dead" && Lacks(silo.Address));
-
-        // A client learns of a new silo up to a minute late.
-        bool Lacks(string silo) => manifests.Current.Silos.TryGetValue(SiloAddress.FromParsableString(silo), out GrainManifest? manifest)
-            && !manifest.Grains.ContainsKey(GrainType.Create(grainType));
-    }
 
     /// <exception cref="GridUnavailableException">The list would be incomplete.</exception>
     public static async Task<IReadOnlyList<KeyspaceReport>> ListKeyspacesAsync(ClusterConnection cluster, CancellationToken cancellation)
@@ -69,7 +53,6 @@ internal sealed class RestoreSurvey(
     {
         ClusterStatus? status = await TryReadStatusAsync(cancellation);
         Obstacle = await FindObstacleAsync(status, cancellation);
-        HasCurrentSilos = Obstacle is null && AllSilosHave(cluster, status!, InitialRestoreGrain.Type);
         FollowStatus[] links = status is null ? [] : await FollowCalls.GetLinksAsync(cluster, cancellation);
         string[] unfinished = [.. links.Where(static link => link.IsRestore).SelectMany(static link => link.Keyspaces)];
         IEnumerable<string> emptied = settings.Mode == RestoreMode.Exact ? unfinished.Concat(await ListAsync(cancellation)) : [];
@@ -86,7 +69,7 @@ internal sealed class RestoreSurvey(
                     && (await keyspace.Indexes!.GetIndexesAsync(name, cancellation)).Any(static index => index.Unique is not null),
                 PresentBytes = present.FirstOrDefault(one => one.Name == name)?.DataBytes ?? 0,
                 Saved = run.SizesOf(name),
-                Evicts = HasCurrentSilos && await EvictsAsync(name, cancellation),
+                Evicts = Obstacle is null && await EvictsAsync(name, cancellation),
                 GetsSplitString = run.WithSplitStrings.Contains(name),
                 IsUnfinished = unfinished.Contains(name),
             });
