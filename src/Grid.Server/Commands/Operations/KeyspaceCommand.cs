@@ -167,8 +167,7 @@ internal static class KeyspaceCommand
     private static void Announce(KeyspaceAnswer answer, string keyspace)
     {
         if (answer.Silent.Length > 0)
-            Terminal.Note($"{string.Join(", ", answer.Silent)} did not respond. Silos pick up the change within 10 s; those of an earlier " +
-                $"version use only their own configuration.");
+            Terminal.Note($"{string.Join(", ", answer.Silent)} did not respond. Silos pick up the change within 10 s.");
         Console.Out.WriteLine(
             $"Keyspace '{keyspace}', as set by {(answer.Settings.Version > 0 ? "the cluster" : "the silos' configuration")}: " +
             $"{KeyspaceText.Describe(answer.Settings)}.");

@@ -11,9 +11,6 @@ namespace Grid.Server.Commands.Users;
 /// <summary><c>grid user</c>: manages users and permissions.</summary>
 internal static class UserCommand
 {
-    /// <summary>Earlier silos cannot edit a user, and would reject or drop a second password.</summary>
-    private static readonly Version FirstVersionWithEdits = new(0, 5);
-
     public static Command Create() => new("user",
         "Manage users and permissions. A cluster without users gives every client full access.")
     { CreateAdd(), CreateGrant(), CreateRevoke(), CreatePassword(), CreateRemove(), CreateApply(), CreateList(), CreateHash() };
@@ -274,20 +271,8 @@ internal static class UserCommand
     private static async Task<List<string>?> GrantsOfAsync(ClusterConnection cluster, string name) =>
         Array.Find(await UsersOf(cluster).GetUsersAsync(), user => user.Name == name)?.Grants;
 
-    private static async Task<int> EditAsync(ClusterConnection cluster, UserEdit edit, string done)
-    {
-        foreach (SiloExamination silo in await cluster.Operator.ExamineAsync())
-        {
-            if (Version.TryParse(silo.Version.Split('+', '-')[0], out Version? version) && version < FirstVersionWithEdits)
-            {
-                throw new CommandException(ExitCode.Failed,
-                    $"nothing was changed: silo {silo.Silo} has version {version}. Upgrade it, or use 'grid user grant' with all of the " +
-                    "user's permissions.");
-            }
-        }
-
-        return await AnnounceAsync(await UsersOf(cluster).EditUserAsync(edit), done);
-    }
+    private static async Task<int> EditAsync(ClusterConnection cluster, UserEdit edit, string done) =>
+        await AnnounceAsync(await UsersOf(cluster).EditUserAsync(edit), done);
 
     private static IUserGrain UsersOf(ClusterConnection cluster) => cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IUserGrain>(0);
 

@@ -84,14 +84,8 @@ internal sealed class ComposeControl(Docker docker) : IClusterControl
         }
     }
 
-    /// <summary>
-    /// The rollout has checked the drain. An image before version 0.8.0 has neither that check nor the option to skip it.
-    /// </summary>
-    public async Task DrainAsync(string address)
-    {
-        ProgramResult drained = await RunAsync("drain", address, "--no-wait");
-        (drained.Code == ExitCode.No ? await RunAsync("drain", address, "--no-wait", "--force") : drained).Expect("drain the silo");
-    }
+    /// <summary>Forces the drain, because the rollout has checked it.</summary>
+    public async Task DrainAsync(string address) => (await RunAsync("drain", address, "--no-wait", "--force")).Expect("drain the silo");
 
     public async Task GrantAsync(string user, string grant)
     {
