@@ -86,12 +86,6 @@ internal sealed record ClusterDirectory(string Root, ClusterManifest Manifest, I
         string[] scripts = Runner == SiloRunner.Script ? ["start", "stop"] : ["start"];
         foreach (GeneratedFile script in scripts.SelectMany(static name => StartScripts.Generate(name, command: name)))
             yield return script;
-        if (Runner == SiloRunner.Systemd)
-        {
-            foreach (PlannedSilo silo in Silos)
-                yield return InstallScript.Generate(silo);
-        }
-
         if (Runner == SiloRunner.Compose)
         {
             yield return new GeneratedFile("files/README", "The admin container has this directory as /files.", NewFiles.Public);

@@ -71,30 +71,6 @@ public sealed class InstallerTests : IAsyncDisposable
         await _machine.ExpectAsync($"ssh {Added} grid --version");
     }
 
-    /// <summary>The commands are those of the start script of version 0.5.0.</summary>
-    [Fact]
-    public async Task The_install_script_installs_a_copy_of_its_directory_and_keeps_installed_files()
-    {
-        const string Host = "127.0.0.1";
-        const string Install = $"ssh {Host} sh copy/install";
-        await Hosts.BootAsync(Host);
-        await _machine.ExpectAsync($"""
-            {BareTool} {Init}
-            tar -C grid-cluster/silos/{Host} -cf - . | ssh {Host} 'mkdir copy && tar -C copy -xof - && chmod 644 copy/silo.key'
-            """);
-        Assert.Contains("program/grid.dll does not exist", await _machine.ExpectAsync(Install, code: 1));
-
-        await _machine.ExpectAsync($"""tar -C "$PROGRAM" -cf - . | ssh {Host} 'mkdir copy/program && tar -C copy/program -xof -'""");
-        await _machine.ExpectAsync(Install);
-        await Hosts.WaitUntilAsync(Host, "[ -s /var/log/grid.log ] && [ $(systemctl show grid) = 0 ]");
-        Assert.Equal("grid 600", await Hosts.RunAsync(Host, "stat -c '%U %a' /etc/grid/* | sort -u"));
-
-        await _machine.ExpectAsync($"ssh {Host} 'echo edited >copy/silo.json && chmod u+w copy/program && touch copy/program/new-build'");
-        await _machine.ExpectAsync(Install);
-        await Hosts.RunAsync(Host, "[ ! -e /opt/grid/new-build ] && cmp /etc/grid/silo.json /etc/grid/applied.json");
-        Assert.Contains(Host, await Hosts.RunAsync(Host, "cat /etc/grid/silo.json"));
-    }
-
     [Fact]
     [Trait(Suite.Name, Suite.Extended)]
     public async Task A_cluster_of_the_previous_release_is_changed_extended_and_upgraded()

@@ -26,13 +26,6 @@ internal sealed class Installer(ProgramRunner runner, Func<string, string>? askP
 
     private static ReadOnlySpan<byte> ResultMarker => "--- grid ---\n"u8;
 
-    /// <summary>Returns the text of installer.sh.</summary>
-    public static string ReadScript()
-    {
-        using StreamReader script = new(typeof(Installer).Assembly.GetManifestResourceStream("installer.sh")!);
-        return script.ReadToEnd().ReplaceLineEndings("\n");
-    }
-
     /// <summary>Runs an operation.</summary>
     /// <param name="host">The host.</param>
     /// <param name="purpose">Completes the words "failed to".</param>
@@ -80,4 +73,10 @@ internal sealed class Installer(ProgramRunner runner, Func<string, string>? askP
 
     private Task<ProgramResult> SshAsync(string host, string command, params ReadOnlyMemory<byte>[] input) =>
         runner.RunAsync(new ProgramCall("ssh", "-T", "-oConnectTimeout=30", "-oServerAliveInterval=30", host, command) { Input = input });
+
+    private static string ReadScript()
+    {
+        using StreamReader script = new(typeof(Installer).Assembly.GetManifestResourceStream("installer.sh")!);
+        return script.ReadToEnd().ReplaceLineEndings("\n");
+    }
 }
