@@ -12,7 +12,6 @@ Silo:HttpAddress: restart
 Silo:StopGraceSeconds: restart
 Silo:Reminders: restart
 Silo:CompactHeapWhenIdle: restart
-Silo:ReleaseUnusedCode: restart
 Silo:UseHugePages: restart
 Silo:MaxSpinMicroseconds: restart
 Silo:Lanes: restart

@@ -46,8 +46,4 @@ internal sealed class SiloSettings : SiloSection
     /// </summary>
     [Setting]
     public bool Reminders { get; set; }
-
-    /// <summary>Retired. The setting is accepted, and has no effect.</summary>
-    [Setting]
-    public bool ReleaseUnusedCode { get; set; }
 }

@@ -50,13 +50,10 @@ public sealed class HostParityTests
     }
 
     [Fact]
-    public void A_server_neither_spins_nor_compacts_by_default_and_knows_the_retired_setting()
+    public void A_server_neither_spins_nor_compacts_by_default()
     {
-        const string Retired = "Silo:ReleaseUnusedCode";
-        Dictionary<string, string?> settings = new() { [Retired] = "true" };
-        using IHost host = SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, settings)));
+        using IHost host = SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, new Dictionary<string, string?>())));
 
-        Assert.NotNull(SettingsCatalog.Find(Retired));
         Assert.Equal(TimeSpan.Zero, Get<GridProcessOptions>(host).MaxSpinTime);
         Assert.False(Get<GridProcessOptions>(host).CompactHeapWhenIdle);
     }

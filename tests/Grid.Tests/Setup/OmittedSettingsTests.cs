@@ -72,6 +72,14 @@ public sealed class OmittedSettingsTests : IDisposable
     }
 
     [Fact]
+    public void A_file_with_a_removed_setting_is_read_with_a_warning()
+    {
+        ServerSettings settings = Read("""{ "Silo": { "ReleaseUnusedCode": true } }""");
+
+        Assert.Contains("Silo:ReleaseUnusedCode is not a known key", Assert.Single(settings.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Without_the_silo_of_the_file_a_silo_starts_alone_and_warns()
     {
         string file = SharedFile;
