@@ -13,39 +13,30 @@ public sealed class PeersReportTests
         PeersRowReport report = Report("get", ("grid", 300), ("redis", 90), ("valkey", 110), ("grid", 900), ("redis", 100), ("valkey", 130), ("grid", 360), ("redis", 500), ("valkey", 120));
         Assert.Equal([("grid", 360.0), ("redis", 100.0), ("valkey", 120.0)], report.Servers.Select(static server => (server.Server, server.Value)));
         Assert.Equal([300.0, 900.0, 360.0], report.Servers[0].Rounds);
-        Assert.Equal(("valkey", 3.0, "at least 3 times", true), (report.BestOther, report.Ratio, report.Goal, report.Reached));
+        Assert.Equal(("valkey", 3.0), (report.BestOther, report.Ratio));
     }
 
     [Fact]
     public void Where_less_is_better_it_is_compared_with_the_quickest()
     {
         PeersRowReport report = Report("get-one", ("grid", 100), ("redis", 60), ("garnet", 50));
-        Assert.Equal(("garnet", 2.0, "at most 1.3 times", false), (report.BestOther, report.Ratio, report.Goal, report.Reached));
+        Assert.Equal(("garnet", 2.0), (report.BestOther, report.Ratio));
     }
 
     [Fact]
     public void A_server_all_of_whose_calls_failed_is_not_the_quickest()
     {
         PeersRowReport others = Report("get-one", ("grid", 100), ("redis", 0), ("garnet", 50)), ours = Report("get-one", ("grid", 0), ("redis", 60)), alone = Report("get", ("grid", 100), ("redis", 0));
-        Assert.Equal(("garnet", 2.0, false), (others.BestOther, others.Ratio, others.Reached));
-        Assert.Equal(("redis", null, null), (ours.BestOther, ours.Ratio, ours.Reached));
-        Assert.Equal((null, null, null), (alone.BestOther, alone.Ratio, alone.Reached));
-    }
-
-    [Theory]
-    [InlineData(199, true)]
-    [InlineData(201, false)]
-    public void A_goal_may_be_a_figure_of_its_own(double us, bool reached)
-    {
-        PeersRowReport report = Report("replicated-one", ("grid", us));
-        Assert.Equal((null, null, "at most 200 us", reached), (report.BestOther, report.Ratio, report.Goal, report.Reached));
+        Assert.Equal(("garnet", 2.0), (others.BestOther, others.Ratio));
+        Assert.Equal(("redis", null), (ours.BestOther, ours.Ratio));
+        Assert.Equal((null, null), (alone.BestOther, alone.Ratio));
     }
 
     [Fact]
     public void The_cost_of_a_data_directory_is_compared_with_silos_without_one()
     {
         PeersRowReport report = Report("replicated-disk", ("grid", 95), ("grid-in-memory", 100));
-        Assert.Equal(("grid-in-memory", 0.95, true), (report.BestOther, report.Ratio, report.Reached));
+        Assert.Equal(("grid-in-memory", 0.95), (report.BestOther, report.Ratio));
     }
 
     [Fact]
@@ -55,7 +46,7 @@ public sealed class PeersReportTests
     public void Without_the_grid_nothing_is_compared()
     {
         PeersRowReport report = Report("get", ("redis", 100));
-        Assert.Equal(("redis", null, null), (report.BestOther, report.Ratio, report.Reached));
+        Assert.Equal(("redis", null), (report.BestOther, report.Ratio));
     }
 
     [Fact]

@@ -52,8 +52,6 @@ internal sealed record PeersServerReport(
 /// <param name="BestOther">The best server other than Grid, or null if there is none.</param>
 /// <param name="Ratio">Grid's median divided by that server's median, or null if either is missing.</param>
 /// <param name="RoundRatios">The same ratio within each round in which both servers have a figure.</param>
-/// <param name="Goal">See <see cref="PeersGoal"/>.</param>
-/// <param name="Reached">Whether Grid meets <paramref name="Goal"/>.</param>
 internal sealed record PeersRowReport(
     string Row,
     string What,
@@ -61,9 +59,7 @@ internal sealed record PeersRowReport(
     IReadOnlyList<PeersServerReport> Servers,
     string? BestOther,
     double? Ratio,
-    IReadOnlyList<double> RoundRatios,
-    string? Goal,
-    bool? Reached)
+    IReadOnlyList<double> RoundRatios)
 {
     /// <summary>Summarizes a row's measurements, which must be in round order.</summary>
     public static PeersRowReport Of(PeersRow row, IEnumerable<PeersMeasurement> measured)
@@ -82,8 +78,7 @@ internal sealed record PeersRowReport(
         [
             .. (grid?.Rounds ?? []).Zip(best?.Rounds ?? []).Where(static pair => pair is { First: > 0, Second: > 0 }).Select(static pair => pair.First / pair.Second),
         ];
-        PeersGoal? goal = PeersGoal.Of(row);
-        return new(row.Name, row.What, row.Unit, servers, best?.Server, ratio, ratios, goal?.Describe(row), goal?.IsReached(row, grid?.Value, ratio));
+        return new(row.Name, row.What, row.Unit, servers, best?.Server, ratio, ratios);
     }
 
     private static PeersServerReport Summarize(IGrouping<string, PeersMeasurement> rounds) => new(
