@@ -16,7 +16,7 @@ public sealed record JobSchedule(string Cron)
 
     /// <summary>
     /// Whether an occurrence waits while an earlier job of the schedule is ready, running or awaiting a retry. The default is false.
-    /// <see cref="Missed"/> applies to the occurrences that have waited. Workers older than version 0.6.0 ignore this option.
+    /// <see cref="Missed"/> applies to the occurrences that have waited.
     /// </summary>
     public bool PreventOverlap { get; init; }
 }
@@ -41,6 +41,6 @@ public enum MissedOccurrences
 /// <param name="Payload">The serialized value of each job.</param>
 public sealed record RecurringJob(string Name, JobSchedule Schedule, DateTimeOffset NextAt, ReadOnlyMemory<byte> Payload)
 {
-    /// <summary>The last 10 finished jobs, latest first. Workers older than version 0.6.0 record none.</summary>
+    /// <summary>The last 10 finished jobs, latest first.</summary>
     public IReadOnlyList<JobRun> LastRuns { get; init; } = [];
 }

@@ -105,7 +105,6 @@ public class WorkQueue
     /// <param name="id">The job's ID.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>The state in which the job was deleted, or null if it is a dead letter or does not exist.</returns>
-    /// <exception cref="GridConflictException">A worker older than version 0.6.0 is running the job. Nothing was changed.</exception>
     public Task<JobState?> AbortJobAsync(Guid id, CancellationToken cancellationToken = default) =>
         _canceler.CancelAsync(id, includesRunning: true, cancellationToken);
 

@@ -62,14 +62,6 @@ internal sealed class JobCanceler(IGrid grid, QueueStore store)
         GridPendingEntry[] pending = await group.GetPendingAsync(null, found.Entry, 1, default, token).ConfigureAwait(false);
         if (pending is not [var held] || held.Id != found.Entry)
             return false;
-        GridValue<string> lease = await store.LeaseOf(held.Consumer).GetAsync(QueueStore.LeaseField, default, token).ConfigureAwait(false);
-        if (lease is { Found: true, Value: not QueueStore.SupportsAborts })
-        {
-            throw new GridConflictException(
-                $"Job {found.Job.Id} of queue '{store.Name}' was not canceled, because its worker {held.Consumer} is older than " +
-                "version 0.6.0. Pause the queue, stop that worker, and try again.");
-        }
-
         transaction.Add(store.Jobs, jobs => jobs.GetGroup(QueueStore.GroupName).AcknowledgeAsync(held.Id));
         transaction.Add(store.Jobs, jobs => jobs.RemoveManyAsync([held.Id]));
         transaction.Add(store.AbortedOf(held.Consumer), aborted => aborted.AddAsync(held.Id.ToString()));

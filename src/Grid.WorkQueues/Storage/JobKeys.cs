@@ -5,7 +5,7 @@ using Grid.Client;
 namespace Grid.WorkQueues.Storage;
 
 /// <summary>The markers of jobs that have a key or a schedule. They prevent duplicates, and locate their jobs. Thread-safe.</summary>
-/// <remarks>Workers of version 0.5.0 move jobs without updating their markers, so a location is only a hint.</remarks>
+/// <remarks>A location is only a hint, because a marker that version 0.5.0 stored can be outdated.</remarks>
 /// <param name="keyspace">The queue's keyspace.</param>
 /// <param name="queue">The queue's name.</param>
 /// <param name="period">The time for which a new marker outlasts its job.</param>
@@ -18,13 +18,13 @@ internal sealed class JobKeys(IKeyspace keyspace, string queue, TimeSpan period)
     private const string StageField = "stage";
     private const int KeyedVersion = 8;
 
-    /// <summary>A marker expires even if its job seems unfinished, because a worker of version 0.4.0 does not release it.</summary>
+    /// <summary>A marker expires even if its job seems unfinished, so that a lost job does not hold its key forever.</summary>
     private static readonly TimeSpan MaxUnfinishedTime = TimeSpan.FromDays(365);
 
     /// <summary>The time in which a worker learns of an aborted job and renews its marker.</summary>
     private static readonly TimeSpan AbortTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>Returns whether an ID comes from <see cref="IdOf"/>. Only recurring jobs of version 0.5.0 then lack a marker.</summary>
+    /// <summary>Returns whether an ID comes from <see cref="IdOf"/>. Only recurring jobs that 0.5.0 stored then lack a marker.</summary>
     public static bool HasMarker(Guid job) => job.Version == KeyedVersion;
 
     /// <summary>Returns the ID of the job with a key. Stored data depends on this function.</summary>

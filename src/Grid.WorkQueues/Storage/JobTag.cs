@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Grid.WorkQueues.Storage;
 
 /// <summary>The origin of a job that has a key or a schedule.</summary>
-/// <remarks>It is stored as the first member of the W3C trace state, which older workers preserve when they retry a job.</remarks>
+/// <remarks>It is stored as the first member of the W3C trace state.</remarks>
 /// <param name="Kind">The meaning of the number. The default value means that the job has no tag.</param>
 /// <param name="Number">A random number for each use of a key, or the hash of a schedule's name.</param>
 internal readonly record struct JobTag(char Kind, long Number)
@@ -32,6 +32,6 @@ internal readonly record struct JobTag(char Kind, long Number)
     public string Join(string traceState, Guid job) =>
         this == default ? traceState : $"{PrefixOf(job)}{Kind}{Number:x16}{(traceState.Length == 0 ? "" : ",")}{traceState}";
 
-    /// <summary>Names the job, because an older worker passes the trace state on to the jobs that its handler adds.</summary>
+    /// <summary>Names the job, because a job that version 0.5.0 stored can have the trace state of the job that added it.</summary>
     private static string PrefixOf(Guid job) => Vendor + job.ToString("N")[^IdDigits..];
 }

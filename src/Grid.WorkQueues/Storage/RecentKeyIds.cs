@@ -5,7 +5,7 @@ namespace Grid.WorkQueues.Storage;
 /// <summary>The IDs that this process has last computed from keys. Thread-safe.</summary>
 /// <remarks>
 /// A key without a marker has no job, which saves a search. An ID alone does not show that it comes from a key, because the recurring jobs
-/// of version 0.5.0 have IDs of the same form and no marker. Forgetting an ID costs only time.
+/// that version 0.5.0 stored have IDs of the same form and no marker. Forgetting an ID costs only time.
 /// </remarks>
 internal static class RecentKeyIds
 {

@@ -50,7 +50,7 @@ internal sealed class ScheduleRuns(IKeyspace keyspace, QueueStore queue)
     public async Task<JobRun[]> GetLatestAsync(string schedule, CancellationToken token) => Array.ConvertAll(
         await OutcomesOf(TagOf(schedule)).RangeAsync(descending: true, cancellationToken: token).ConfigureAwait(false), Decode);
 
-    /// <summary>Returns an unfinished job's ID, or null. It verifies each job, because older workers do not record its end.</summary>
+    /// <summary>Returns an unfinished job's ID, or null. It verifies each job, because the stored set can list finished ones.</summary>
     public async Task<Guid?> FindUnfinishedAsync(string schedule, CancellationToken token)
     {
         GridSet<Guid> unfinished = UnfinishedOf(TagOf(schedule));

@@ -16,7 +16,7 @@ internal sealed record StoredSchedule(JobSchedule Schedule, ReadOnlyMemory<byte>
     /// <summary>The times that were replaced while they had due occurrences, oldest first.</summary>
     private FormerTimes[] Former { get; init; } = [];
 
-    /// <summary>Decodes the results of <see cref="Encode"/> and <see cref="EncodeDetails"/>. Version 0.5.0 stores no details.</summary>
+    /// <summary>Decodes the results of <see cref="Encode"/> and <see cref="EncodeDetails"/>. Version 0.5.0 stored no details.</summary>
     public static StoredSchedule Decode(byte[] bytes, byte[]? details = null)
     {
         using BinaryReader reader = new(new MemoryStream(bytes), Encoding.UTF8);

@@ -15,7 +15,7 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>The delay of a job that has met back pressure or an older worker.</summary>
+    /// <summary>The delay of a job that has met back pressure, or a worker that cannot deserialize it.</summary>
     private static readonly TimeSpan PostponementDelay = TimeSpan.FromSeconds(2);
 
     private int _running;

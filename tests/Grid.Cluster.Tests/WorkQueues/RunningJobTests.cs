@@ -54,16 +54,13 @@ public sealed class RunningJobTests : QueueTest
     }
 
     [Fact]
-    public async Task The_job_of_an_older_worker_is_aborted_only_once_that_worker_is_gone()
+    public async Task The_job_of_a_lost_worker_can_be_aborted()
     {
         Guid id = await EnqueueAsync("ada");
         await Queue.Store.Group.CreateAsync(cancellationToken: Token);
-        await Queue.Store.Group.ReadAsync("older", cancellationToken: Token);
-        await Queue.Store.LeaseOf("older").SetAsync("held", "", default, Token);
-        await Assert.ThrowsAsync<GridConflictException>(() => Queue.AbortJobAsync(id, Token));
+        await Queue.Store.Group.ReadAsync("lost", cancellationToken: Token);
         await UntilStatusAsync(running: 1);
 
-        await Queue.Store.LeaseOf("older").DeleteAsync(default, Token);
         Assert.Equal(JobState.Running, await Queue.AbortJobAsync(id, Token));
         await UntilStatusAsync();
     }
