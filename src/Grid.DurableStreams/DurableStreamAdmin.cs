@@ -134,12 +134,10 @@ public sealed class DurableStreamAdmin
     /// <param name="stream">Its stream, or null to search all. An implicit subscription without undelivered events needs it.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>False if the subscription does not exist or has no undelivered event.</returns>
-    /// <exception cref="InvalidOperationException">A silo of version 0.4.0 delivers the stream.</exception>
     public async Task<bool> SkipEventAsync(Guid id, StreamId? stream = null, CancellationToken cancellationToken = default)
     {
         if (await FindAsync(id, stream, cancellationToken).ConfigureAwait(false) is not { Cursor: not null } found)
             return false;
-        RequireCurrentOwner(found);
         await found.Partition.Subscriptions.SkipAsync(found.Subscription, found.Next, cancellationToken).ConfigureAwait(false);
         return true;
     }
@@ -151,13 +149,11 @@ public sealed class DurableStreamAdmin
     /// <param name="stream">Its stream, or null to search all. An implicit subscription without undelivered events needs it.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>False if the subscription does not exist.</returns>
-    /// <exception cref="InvalidOperationException">A silo of version 0.4.0 delivers the stream.</exception>
     public async Task<bool> RewindSubscriptionAsync(
         Guid id, DateTimeOffset time, StreamId? stream = null, CancellationToken cancellationToken = default)
     {
         if (await FindAsync(id, stream, cancellationToken).ConfigureAwait(false) is not { } found)
             return false;
-        RequireCurrentOwner(found);
         SubscriptionStore store = found.Partition.Subscriptions;
         Task rewinding = found.SetAside is null
             ? store.RewindAsync(found.Subscription, found.StartOfRewind(time), keepsFailures: false, cancellationToken)
@@ -204,16 +200,6 @@ public sealed class DurableStreamAdmin
             return false;
         await store.GrainTypes.SetAsync(new GrainBindings(type, []), cancellationToken).ConfigureAwait(false);
         return true;
-    }
-
-    private static void RequireCurrentOwner(ListedSubscription found)
-    {
-        if (found.Checkpoint.Details is null)
-        {
-            throw new InvalidOperationException(
-                $"The subscription was not changed, because no silo of this version delivers stream {found.Subscription.Stream} yet. " +
-                "Finish the upgrade, and try again.");
-        }
     }
 
     private static StreamDeadLetter ToDeadLetter(GridStreamEntry<byte[]> entry)

@@ -9,7 +9,7 @@ namespace Grid.DurableStreams;
 /// </param>
 public readonly record struct DurableStreamStatus(long Lag, TimeSpan OldestAge, long DeadLetters, long BacklogBytes)
 {
-    /// <summary>The highest ratio of a backlog to its limit. At 1, producers are refused. Silos before version 0.6.0 report 0.</summary>
+    /// <summary>The highest ratio of a backlog to its limit. At 1, producers are refused.</summary>
     public double QuotaUsage { get; init; }
 
     /// <summary>The number of subscriptions whose events wait because the consumer has not resumed them.</summary>

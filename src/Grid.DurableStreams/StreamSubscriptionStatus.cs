@@ -15,7 +15,7 @@ public sealed record StreamSubscriptionStatus
     /// <summary>Whether the subscription comes from an attribute of a grain class.</summary>
     public bool IsImplicit { get; init; }
 
-    /// <summary>The number of undelivered events. It is at most 1 while a silo of version 0.4.0 delivers the partition.</summary>
+    /// <summary>The number of undelivered events.</summary>
     public long Lag { get; init; }
 
     /// <summary>The time since the oldest undelivered event was published, or zero if there is none.</summary>

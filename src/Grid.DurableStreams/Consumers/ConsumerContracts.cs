@@ -55,7 +55,7 @@ internal sealed record EventDelivery
     [Id(7)]
     public Exception? Error { get; init; }
 
-    /// <summary>Further events, with other request contexts. A consumer with call filters or of version 0.4.0 leaves them undone.</summary>
+    /// <summary>Further events, with other request contexts. A consumer with call filters leaves them undone.</summary>
     [Id(8)]
     public DeliveredEvent[]? MixedEvents { get; init; }
 

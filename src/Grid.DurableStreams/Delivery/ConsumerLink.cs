@@ -101,7 +101,7 @@ internal sealed class ConsumerLink(DeliveryServices services, OwnedPartition par
             Context.Logger.CallFailed(failure, consumer, Subscription.Stream);
         if (!Outages.LeftCallUnanswered(failure))
             partition.Table.SetCall(cursor, isOutage ? work.Call : null);
-        if (consumer.IsClient() && (failure is not TimeoutException || Subscription.AnswersWhileBusy))
+        if (consumer.IsClient())
             await OnClientUnreachableAsync(token).ConfigureAwait(false);
         return isOutage ? DeliveryResult.Defer(failure) : DeliveryResult.Fail(failure);
     }

@@ -2,7 +2,7 @@ using Grid.Client;
 
 namespace Grid.DurableStreams.Storage;
 
-/// <summary>The optional end of a checkpoint. Version 0.4.0 ignores and drops it, which loses no event.</summary>
+/// <summary>The optional end of a checkpoint.</summary>
 internal sealed record CheckpointDetails
 {
     /// <summary>The entries up to this one may have been trimmed without a record in <see cref="TrimMarks"/>.</summary>
@@ -17,7 +17,7 @@ internal sealed record CheckpointDetails
     /// <summary>The latest events that became dead letters, oldest first.</summary>
     public SkippedEvent[] Skipped { get; init; } = [];
 
-    /// <summary>The calls that were still running at a handover. Version 0.5.0 ignores and drops them.</summary>
+    /// <summary>The calls that were still running at a handover.</summary>
     public UnansweredCall[] Unanswered { get; init; } = [];
 
     public static CheckpointDetails Read(BinaryReader reader) => new()

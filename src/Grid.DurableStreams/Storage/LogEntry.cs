@@ -31,7 +31,7 @@ internal sealed record LogEntry(LogEntryKind Kind, StreamId Stream)
     /// <summary>Whether a rewind keeps the attempts and leaves out dead letters, because a delivery or an activation has made it.</summary>
     public bool KeepsFailures { get; init; }
 
-    /// <summary>An operator's request to make an event a dead letter. Its entry has no events, so version 0.4.0 ignores it.</summary>
+    /// <summary>An operator's request to make an event a dead letter. Its entry has no events.</summary>
     public SkippedEvent? Skip { get; init; }
 
     public EventContext? Context { get; init; }

@@ -113,7 +113,7 @@ internal sealed class PartitionStore
         Counters counters = new(await counting.ConfigureAwait(false));
         (string? owner, ulong claim) = await reading.ConfigureAwait(false);
 
-        // An owner of version 0.4.0 never updates the set. It counts the whole backlog as unread instead.
+        // A previous owner's set can be outdated, and the current owner replaces it only with its first checkpoint.
         if (counters.FullDigest == 0 || (owner is not null && claim != counters.Claim))
             return new PartitionLoad(counters.UnreadBytes, FullStreams.None);
         if (counters.FullDigest == known.Digest)

@@ -33,7 +33,7 @@ internal static class RecordFormat
         }
     }
 
-    /// <summary>Returns whether the record has optional fields at its end, which earlier versions ignore.</summary>
+    /// <summary>Returns whether the record has optional fields at its end.</summary>
     public static bool HasMore(this BinaryReader reader) => reader.BaseStream.Position < reader.BaseStream.Length;
 
     public static void WriteBytes(this BinaryWriter writer, ReadOnlySpan<byte> bytes)

@@ -11,7 +11,6 @@ namespace Grid.DurableStreams.Storage;
 internal sealed record Subscription(Guid Id, StreamId Stream, GrainId Consumer)
 {
     private const int ImplicitVersion = 8;
-    private const int ClientVersion = 7;
 
     public string? FilterData { get; init; }
 
@@ -23,9 +22,7 @@ internal sealed record Subscription(Guid Id, StreamId Stream, GrainId Consumer)
     /// <summary>Whether a grain has subscribed explicitly, and must resume the subscription in each activation.</summary>
     public bool CanBeAbandoned => !IsImplicit && !Consumer.IsClient();
 
-    /// <summary>Whether the consumer is a client that replies while its handler runs. A client of version 0.4.0 does not.</summary>
-    public bool AnswersWhileBusy => Id.Version == ClientVersion;
-
+    /// <summary>Returns a client's subscription. Silos of version 0.8.0 end it after timeouts only if its UUID has version 7.</summary>
     public static Subscription OfClient(StreamId stream, GrainId observer) => new(Guid.CreateVersion7(), stream, observer);
 
     /// <summary>Returns an implicit subscription. Checkpoints and dead letters depend on how its ID is computed.</summary>
