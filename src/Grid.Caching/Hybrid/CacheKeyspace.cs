@@ -26,10 +26,13 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
 
     public IKeyspace All { get; } = grid.GetKeyspace(options.Keyspace, options.KeyspaceOptions);
 
-    /// <summary>Returns whether a key fits in the grid: it must be 1 to 65,280 bytes of valid UTF-8.</summary>
-    public static bool CanStore([NotNullWhen(true)] string? key)
+    /// <summary>
+    /// Returns whether values are cached under a key. It must be at most 65,280 bytes of valid UTF-8. Like .NET's cache, this excludes
+    /// blank keys and control characters.
+    /// </summary>
+    public static bool CanCache([NotNullWhen(true)] string? key)
     {
-        if (string.IsNullOrEmpty(key) || key.Length > MaxKeyBytes)
+        if (string.IsNullOrWhiteSpace(key) || key.Length > MaxKeyBytes || key.AsSpan().ContainsAnyInRange('\0', '\u001f'))
             return false;
         try
         {
@@ -40,12 +43,6 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
             return false;
         }
     }
-
-    /// <summary>
-    /// Returns whether values are cached under a key. Like .NET's cache, this excludes blank keys and control characters.
-    /// </summary>
-    public static bool CanCache([NotNullWhen(true)] string? key) =>
-        CanStore(key) && !string.IsNullOrWhiteSpace(key) && !key.AsSpan().ContainsAnyInRange('\0', '\u001f');
 
     /// <summary>Returns the name under which a tag is stored, which is a hash if the tag does not fit in a key.</summary>
     public static string StoredTag(string tag) =>

@@ -128,9 +128,7 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
     public override async ValueTask RemoveAsync(string key, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(key);
-
-        // Not CanCache: nodes of version 0.1.0 also cache values under blank keys and keys with control characters.
-        if (!CacheKeyspace.CanStore(key))
+        if (!CacheKeyspace.CanCache(key))
             return;
         InvalidateLocal(key, ulong.MaxValue);
         SetResult removed = await _grid.RemoveAsync(key, cancellationToken).ConfigureAwait(false);
