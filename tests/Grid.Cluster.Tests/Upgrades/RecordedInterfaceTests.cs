@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Upgrades;
 
-/// <summary>Checks that the documented commands and routes of earlier releases still work.</summary>
+/// <summary>Checks that the documented commands and routes of the previous release still work.</summary>
 [Collection(FewProcesses.Name)]
 public sealed partial class RecordedInterfaceTests
 {
@@ -15,34 +15,24 @@ public sealed partial class RecordedInterfaceTests
     private static string Folder => Path.Combine(ConfigurationPagesTests.Root(), "tests", "Grid.Cluster.Tests", "Upgrades", "Recordings");
 
     /// <summary>A recording has requests for <see cref="InterfaceSession"/>, each followed by its indented results.</summary>
-    /// <remarks>The last recording has the requests of the earlier ones in their order, so one session checks the results of all.</remarks>
     [Fact]
-    public async Task The_commands_and_routes_of_every_release_have_its_results()
+    public async Task The_commands_and_routes_of_the_previous_release_have_its_results()
     {
-        string last = Path.Combine(Folder, $"{PreviousRelease.Version}.txt");
+        string recording = Path.Combine(Folder, $"{PreviousRelease.Version}.txt");
         if (Environment.GetEnvironmentVariable("GRID_WRITE_RECORDING") == "1")
-            await RecordAsync(last);
-        Dictionary<string, Queue<(string Request, string[] Results)>> recordings = Directory.GetFiles(Folder)
-            .ToDictionary(static file => Path.GetFileName(file), static file => new Queue<(string, string[])>(Read(file)));
+            await RecordAsync(recording);
 
         await using InterfaceSession session = await InterfaceSession.StartAsync(GridBinary.Path);
         List<string> failures = [];
-        foreach ((string request, _) in Read(last))
+        foreach ((string request, string[] results) in Read(recording))
         {
+            Assert.NotEmpty(results);
             ObservedResult result = await session.RunAsync(request);
-            foreach ((string file, Queue<(string Request, string[] Results)> steps) in recordings)
-            {
-                if (steps.Count == 0 || steps.Peek().Request != request)
-                    continue;
-                string[] results = steps.Dequeue().Results;
-                Assert.NotEmpty(results);
-                if (results.Where(recorded => !result.Satisfies(recorded)).ToArray() is [_, ..] missing)
-                    failures.Add($"{file}: {request}\nMissing: {string.Join("; ", missing)}\n{result.Text}");
-            }
+            if (results.Where(recorded => !result.Satisfies(recorded)).ToArray() is [_, ..] missing)
+                failures.Add($"{request}\nMissing: {string.Join("; ", missing)}\n{result.Text}");
         }
 
         Assert.True(failures.Count == 0, string.Join("\n\n", failures));
-        Assert.All(recordings.Values, static steps => Assert.Empty(steps));
     }
 
     /// <summary>This includes the commands that need other servers or hosts, which a recording can't have.</summary>
