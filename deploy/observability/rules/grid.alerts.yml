@@ -50,7 +50,7 @@ groups:
           runbook_url: deploy/runbooks.md#gridsilonotready
 
       - alert: GridShardsUnserved
-        # Silos of version 0.6.0 report only the offline shards that they supervise.
+        # The second term counts the shards that their supervisors report as offline.
         expr: |
           job:grid_shards_offline:count > 0 or sum by (grid_cluster, cluster, namespace, job) (grid_silo_shards_unserved) > 0
         for: 30s

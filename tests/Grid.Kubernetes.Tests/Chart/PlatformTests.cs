@@ -84,14 +84,12 @@ public sealed class PlatformTests
         Assert.Equal(["53", "53", "5353", "5353"], Values(rule, "port"));
     }
 
-    [Theory]
-    [InlineData("", "[::]:9464")]
-    [InlineData("0.6.0", "0.0.0.0:9464")]
-    public async Task The_backup_serves_its_metrics_on_IPv6_if_its_image_can_fall_back(string tag, string address)
+    [Fact]
+    public async Task The_backup_serves_its_metrics_on_IPv4_and_IPv6()
     {
-        Manifests chart = await Manifests.RenderAsync("--set", $"backup.location=volume,image.tag={tag}");
+        Manifests chart = await Manifests.RenderAsync("--set", "backup.location=volume");
         JsonNode container = chart.Objects["Deployment/grid-backup"]["spec"]!["template"]!["spec"]!["containers"]![0]!;
-        Assert.Contains(address, container["args"]!.AsArray().GetValues<string>());
+        Assert.Contains("[::]:9464", container["args"]!.AsArray().GetValues<string>());
     }
 
     /// <summary><c>helm upgrade --reuse-values</c> renders this chart with the values of the earlier one.</summary>

@@ -43,13 +43,11 @@ public sealed class ValuesTests
         Assert.Empty(chart.OfKind("CronJob"));
     }
 
-    [Theory]
-    [InlineData("", true)]
-    [InlineData("0.6.0", false)]
-    public async Task The_restore_runs_once_if_its_image_supports_that(string tag, bool isOnce)
+    [Fact]
+    public async Task The_restore_runs_once()
     {
-        Manifests chart = await Manifests.RenderAsync("--set", $"restore.enabled=true,restore.existingClaim=old,image.tag={tag}");
-        Assert.Equal(isOnce, chart.Objects["Job/grid-restore"].ToJsonString().Contains("--once", StringComparison.Ordinal));
+        Manifests chart = await Manifests.RenderAsync("--set", "restore.enabled=true,restore.existingClaim=old");
+        Assert.Contains("--once", chart.Objects["Job/grid-restore"].ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -136,7 +134,7 @@ public sealed class ValuesTests
     [InlineData("users.declared.shop.grants={orders=reed}", "/grants")]
     [InlineData("users.declared.shop.grants={orders=view}", "/grants")]
     [InlineData("users.declared.shop.passwordSecret=shop", "grants")]
-    [InlineData($"{Pruning},image.tag=0.6.0", "needs an image of version 0.7.0")]
+    [InlineData("image.tag=0.7.0", "needs an image of version 0.8.0")]
     [InlineData($"{Pruning},backup.enabled=true", "Declare grid-silos")]
     [InlineData($"{Pruning},users.jobSecret=job,restore.enabled=true,restore.existingClaim=old,restore.users=true", "Disable one")]
     [InlineData("metadataStore.provider=Redis", "Set metadataStore.secretName")]

@@ -8,6 +8,9 @@
 {{- if not (regexMatch "^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$" $name) -}}
   {{- fail (printf "The name %q must start with a letter and have at most 40 lowercase letters, digits and hyphens. Set fullnameOverride." $name) -}}
 {{- end -}}
+{{- if regexMatch `^v?0\.[1-7]\.` (toString $v.image.tag) -}}
+  {{- fail (printf "This chart needs an image of version 0.8.0 or later. For %s, use the chart of that version." $v.image.tag) -}}
+{{- end -}}
 {{- if gt (len (include "grid.instance" .)) 63 -}}
   {{- fail "The release name and the chart's alias together exceed 62 characters. Set nameOverride to a shorter alias." -}}
 {{- end -}}
@@ -84,8 +87,6 @@
 {{- if or (values $declared | compact) $v.users.prune -}}
   {{- if not $v.users.administratorSecret -}}
     {{- fail "The administrator applies users.declared. Set users.administratorSecret, and add the key password to that secret." -}}
-  {{- else if include "grid.isOlderImage" . -}}
-    {{- fail "users.declared needs an image of version 0.7.0 or later." -}}
   {{- end -}}
 {{- end -}}
 {{- if $v.users.prune -}}

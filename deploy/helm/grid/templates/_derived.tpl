@@ -44,13 +44,6 @@ true
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if the image is a release before 0.7.0, which lacks some commands and options. */}}
-{{- define "grid.isOlderImage" -}}
-{{- if regexMatch `^v?0\.[1-6]\.` (toString .Values.image.tag) -}}
-true
-{{- end -}}
-{{- end -}}
-
 {{/*
 The StatefulSet's replicas field. With an autoscaler, it repeats the current number, because Kubernetes scales to one pod when the field
 is removed. Without a cluster, that number is unknown. A default would then shrink a cluster that has grown, so the field is omitted

@@ -2,9 +2,8 @@
 {{- if .location }}
 {{- $onVolume := eq .location "volume" }}
 {{- $args := list "backup" (ternary "/var/backups/grid" .location $onVolume) "--continuous" "--retain" (.retain | default "7d") }}
-{{- /* [::] accepts both families. With an older image, it fails on a kernel without IPv6. */}}
-{{- $metrics := ternary "[::]:9464" "0.0.0.0:9464" (empty (include "grid.isOlderImage" $)) }}
-{{- $args = concat $args (list "--metrics" $metrics) (include "grid.backupFlags" $ | fromJsonArray) }}
+{{- /* [::] accepts both families. */}}
+{{- $args = concat $args (list "--metrics" "[::]:9464") (include "grid.backupFlags" $ | fromJsonArray) }}
 {{- $pod := dict "root" $ "component" "continuous-backup" "args" $args "isService" true "usesStore" (not $onVolume) }}
 {{- if $onVolume }}
 {{- $_ := set $pod "claim" (include "grid.backupClaim" $) }}

@@ -2,9 +2,7 @@
 {{- if .enabled }}
 {{- $args := list "restore" (.location | default "/var/backups/grid") "--timeout" "120" }}
 {{- /* Argo CD runs this hook after every sync. */}}
-{{- if not (include "grid.isOlderImage" $) }}
 {{- $args = append $args "--once" }}
-{{- end }}
 {{- if .backup }}
 {{- $args = concat $args (list "--backup" (int .backup | toString)) }}
 {{- end }}

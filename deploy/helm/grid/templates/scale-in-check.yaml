@@ -1,8 +1,5 @@
 {{- $installed := dig "spec" "replicas" 0 (include "grid.installed" . | fromJson) | int }}
 {{- if and (not .Values.autoscaling.enabled) (lt (int .Values.replicas) $installed) (not .Values.forceScaleIn) }}
-{{- if regexMatch `^v?0\.[1-7]\.` (toString .Values.image.tag) }}
-{{- fail "An image before version 0.8.0 cannot check a scale-in. If the remaining silos can take the data, set forceScaleIn=true." }}
-{{- end }}
 {{- $args := list "drain" }}
 {{- range untilStep (int .Values.replicas) $installed 1 }}
 {{- $args = append $args (printf "%s-%d" (include "grid.name" $) .) }}
