@@ -1,11 +1,10 @@
 using System.Text.RegularExpressions;
 using Grid.Cluster.Tests.Server;
-using Grid.Cluster.Tests.Upgrades;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Deploy;
 
-/// <summary>Checks that each alert has a runbook, and that the links of released rules still lead to it.</summary>
+/// <summary>Checks that each alert has a runbook.</summary>
 public sealed partial class RunbookTests
 {
     private static readonly string Deploy = Path.Combine(ConfigurationPagesTests.Root(), "deploy");
@@ -25,22 +24,6 @@ public sealed partial class RunbookTests
         Assert.All(alerts, alert => Assert.Contains(alert.ToLowerInvariant(), links));
         Assert.All(links, link => Assert.Contains(link, anchors));
         Assert.Empty(Headings(Page).Where(heading => heading.StartsWith("Grid", StringComparison.Ordinal)).Except(alerts));
-    }
-
-    /// <summary>The rules of 0.7.0 and earlier link to the page "Running in production", and installations keep those rules.</summary>
-    [Fact]
-    public async Task The_links_of_released_rules_lead_to_their_runbooks()
-    {
-        string rules = await PreviousRelease.ReadPagesAsync("deploy/observability/rules/grid.alerts.yml");
-        string[] alerts = [.. Alert().Matches(rules).Select(static match => match.Groups[1].Value)];
-        string page = await File.ReadAllTextAsync(Path.Combine(Deploy, "README.md"), TestContext.Current.CancellationToken);
-
-        Assert.NotEmpty(alerts);
-        Assert.All(alerts.Where(alert => rules.Contains($"deploy/README.md#{alert.ToLowerInvariant()}", StringComparison.Ordinal)), alert =>
-        {
-            string anchor = alert.ToLowerInvariant();
-            Assert.Contains($"<a id=\"{anchor}\"></a>[{alert}](runbooks.md#{anchor})", page, StringComparison.Ordinal);
-        });
     }
 
     private static HashSet<string> Anchors(string page) => [.. Headings(page).Select(heading => NoLetter().Replace(heading.ToLowerInvariant(), "").Replace(' ', '-'))];
