@@ -11,7 +11,7 @@ internal sealed record RecordsLine(string Text, string Severity)
     public const string Warn = "warn";
     public const string Bad = "bad";
 
-    /// <summary>The name of <see cref="Severity"/> in the JSON of version 0.2.0.</summary>
+    /// <summary>A second name of <see cref="Severity"/>, which the JSON of version 0.8.0 has.</summary>
     public string Mood => Severity;
 
     /// <summary>Returns the summary, or null if the cluster does not use embedded clustering.</summary>

@@ -31,8 +31,8 @@ internal sealed class StatePlacement(string stateName, string storageName) : Pla
 }
 
 /// <summary>
-/// Selects the strategy by Grid's own grain properties. If Orleans' property named it, a silo without this package, such as one of an
-/// earlier version, would fail every call that it has to place. This way, it uses its default placement.
+/// Selects the strategy by Grid's own grain properties. If Orleans' property named it, a silo without this package would fail
+/// every call that it has to place. This way, it uses its default placement.
 /// </summary>
 internal sealed class StatePlacementResolver : IPlacementStrategyResolver
 {

@@ -1,6 +1,6 @@
 namespace Grid.Server;
 
-/// <summary>The words that a list of arguments accepts only after <c>--</c>. They are the long options of version 0.6.0.</summary>
+/// <summary>The words that a list of arguments accepts only after <c>--</c>. Newer options are not among them.</summary>
 /// <remarks>Never add a word, because a script can already pass it as a key.</remarks>
 internal static class ReservedWords
 {

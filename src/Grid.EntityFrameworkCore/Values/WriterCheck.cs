@@ -51,7 +51,7 @@ internal sealed class WriterCheck<TKey, TEntity>(IEntityType type, EntityCodec<T
             : null;
     }
 
-    /// <summary>Checks a value that no primary has compared with its row, such as an unsaved entry of version 0.4.0.</summary>
+    /// <summary>Checks a value that no primary has compared with its row, such as an unsaved entry that version 0.4.0 stored.</summary>
     /// <exception cref="BackingStoreRejectedException">It is unknown whether the value clears a column.</exception>
     public void CheckCleared(byte[] value, byte[] row)
     {

@@ -48,7 +48,7 @@ internal sealed record FollowLink
     /// <summary>Increases with each sync, also from one link to the next with the same name.</summary>
     public long SyncNumber { get; init; }
 
-    /// <summary>The ID of the request that started or last updated the link. A silo of 0.3.0 drops it when it changes a link.</summary>
+    /// <summary>The ID of the request that started or last updated the link.</summary>
     public string? RequestId { get; init; }
 
     /// <summary>False while the link waits for an operator.</summary>

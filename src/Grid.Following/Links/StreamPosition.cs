@@ -7,7 +7,7 @@ namespace Grid.Following.Links;
 /// <param name="Context">What else the source needs to resume there, such as its replication ID and the selected database.</param>
 internal readonly record struct StreamPosition(long Offset, byte[] Context)
 {
-    /// <summary>Starts a position with gaps. Version 0.3.0 reads it as an offset at which no source resumes, and so syncs again.</summary>
+    /// <summary>Starts a position with gaps. No source resumes at this offset.</summary>
     private const long GapsMark = long.MinValue;
 
     private const int RevisionAt = sizeof(long), GapsLengthAt = RevisionAt + sizeof(int), GapsAt = GapsLengthAt + sizeof(int);

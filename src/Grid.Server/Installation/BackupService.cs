@@ -19,7 +19,7 @@ internal sealed record PlannedBackup(string Location, int MetricsPort)
     /// <summary>The value of <c>--retain</c>.</summary>
     public string Retain { get; init; } = "7d";
 
-    /// <summary>Whether the users are included. A service of version 0.5.0 lacks the permission until it is set up again.</summary>
+    /// <summary>Whether the users are included. A service that 0.5.0 installed lacks the permission until it is set up again.</summary>
     public bool Users { get; init; }
 
     internal bool IsDirectory => !Location.Contains("://", StringComparison.Ordinal);

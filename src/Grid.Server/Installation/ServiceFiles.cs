@@ -47,7 +47,7 @@ internal static partial class ServiceFiles
         WantedBy=multi-user.target
         """;
 
-    /// <summary>Adapts a unit of version 0.5.0 or earlier, which needs <c>dotnet</c> on the PATH, to any host.</summary>
+    /// <summary>Adapts a unit that version 0.5.0 or earlier wrote, which needs <c>dotnet</c> on the PATH, to any host.</summary>
     public static string WithCurrentProgram(string unit) =>
         unit.Replace("/usr/bin/env dotnet /opt/grid/grid.dll", Program, StringComparison.Ordinal);
 

@@ -15,7 +15,7 @@ namespace Grid.Server.Serving;
 /// <summary>Completes the clustering settings of a silo whose configuration omits <c>Clustering:Provider</c>.</summary>
 /// <remarks>
 /// Such a silo behaves like one with the shipped <c>silo.json</c>: it uses <c>Embedded</c>, and silos that share the file form one cluster.
-/// In version 0.1.0 it used <c>Development</c>, so this class also recognizes the clusters and data directories of that version.
+/// It also joins a first silo that uses <c>Development</c>, and opens a data directory that such a cluster wrote.
 /// </remarks>
 internal sealed class DefaultClustering(ServerSettings settings)
 {
@@ -46,7 +46,7 @@ internal sealed class DefaultClustering(ServerSettings settings)
             await JoinIfRunningAsync(seed);
     }
 
-    /// <summary>A folder without a history resumes as it did before version 0.8.0.</summary>
+    /// <summary>A folder that a version before 0.8.0 wrote has no history, and resumes with a warning.</summary>
     private void ResumeIfAlone()
     {
         PeerHistory history = new SiloHistory(settings.Grid, _own).Read();

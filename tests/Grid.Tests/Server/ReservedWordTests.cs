@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Grid.Tests.Server;
 
-/// <summary>Checks that a list of arguments accepts every word that it accepted in version 0.6.0.</summary>
+/// <summary>Checks that a list of arguments accepts every word that it accepted in the previous release.</summary>
 public sealed class ReservedWordTests
 {
     private const string Connection = "--cluster --config --gateway --timeout --verbose -g";

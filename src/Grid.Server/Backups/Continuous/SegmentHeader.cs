@@ -31,7 +31,7 @@ internal sealed record SegmentHeader
 
     public Timeline Timeline { get; init; } = Timeline.Empty;
 
-    /// <summary>The number of consecutive segments up to this one without mutations and metadata. Version 0.5.0 writes none.</summary>
+    /// <summary>The number of consecutive segments up to this one without mutations and metadata. Version 0.5.0 stored none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long IdleSegments { get; init; }
 }
@@ -46,7 +46,7 @@ internal sealed record SegmentHeader
 /// <param name="Metadata">The cluster's metadata if it has changed, and otherwise null.</param>
 internal sealed record LogRound(DateTimeOffset Ended, bool IsComplete, IReadOnlyList<LogFile> Files, BackupMetadata? Metadata)
 {
-    /// <summary>Whether the logs now end at one instant of the cluster. A complete round lacks this only with version 0.5.0.</summary>
+    /// <summary>Whether the logs now end at one instant of the cluster. A complete round lacks this only if 0.5.0 stored it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsCausal { get; init; }
 }

@@ -11,7 +11,7 @@ internal static class ResourceChecks
 {
     public static void Check(ClusterStatus status, Findings findings)
     {
-        // SiloChecks covers the file descriptors, also of silos before version 0.5.0.
+        // SiloChecks covers the file descriptors.
         string descriptors = $"{Resource.Descriptors.Name}.full";
         ResourceWarning[] reported = [.. status.ResourceWarnings ?? [], .. status.ResourceNotes ?? []];
         foreach (ResourceWarning warning in reported.Where(warning => warning.Check != descriptors))

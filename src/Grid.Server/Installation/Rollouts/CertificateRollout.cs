@@ -68,7 +68,6 @@ internal sealed class CertificateRollout(Rollout rollout)
         await rollout.WaitAsync(silo, status => RolloutHealth.CheckSilos(status, [silo.Name]) ?? CheckLoaded(status));
         rollout.Report(silo, $"the certificate is valid until {expiry:u}.");
 
-        // A silo of version 0.4.0 reports no expiry.
         string? CheckLoaded(ClusterStatus status) => RolloutHealth.Find(status, silo.Name)?.CertificateExpiresAt is { } used && used != expiry
             ? $"{silo.Name} still uses a certificate or an authority that expires at {used:u}"
             : null;

@@ -93,7 +93,7 @@ internal sealed class CsvSource : IRowSource
     }
 
     /// <summary>Makes the columns with markers text, unless the file would be refused if its markers were values.</summary>
-    /// <remarks>Version 0.5.0 knew no markers, and a file that it imported must give the same entries.</remarks>
+    /// <remarks>Only a column that is not text shows that a marker stands for a missing value.</remarks>
     private void KeepUnprovenMarkers((Column Column, ColumnProfile Profile)[] untyped)
     {
         Column[] marked = Array.FindAll(_members, static column => column.Markers.Count > 0);
