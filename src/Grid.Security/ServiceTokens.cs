@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Client;
+using Grid.Client.Security;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -42,7 +43,9 @@ internal sealed partial class ServiceTokens(IOptions<GridSecurityOptions> option
             return null;
         if (security.TokenIssuer.Length == 0 || security.TokenAudience.Length == 0)
             return $"{Key} is set, so {GridSecurityOptions.Section}:{nameof(security.TokenIssuer)} and {nameof(security.TokenAudience)} must also be set.";
-        return UrlOf(security) is { } url && url.Scheme != Uri.UriSchemeHttps && !url.IsLoopback ? $"{Key} is {url}, but keys loaded without encryption can be forged. Specify an https URL or a file." : null;
+        return UrlOf(security) is { } url && url.Scheme != Uri.UriSchemeHttps && !url.IsLoopback
+            ? $"{Key} is {SecretText.Mask($"{url}")}, but keys loaded without encryption can be forged. Specify an https URL or a file."
+            : null;
     }
 
     /// <summary>Validates a token.</summary>
@@ -85,7 +88,7 @@ internal sealed partial class ServiceTokens(IOptions<GridSecurityOptions> option
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or HttpRequestException or InvalidDataException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
             if (failure.Message != _reported)
-                LogNotRead(Key, options.Value.TokenKeys, _reported = failure.Message);
+                LogNotRead(Key, SecretText.Mask(options.Value.TokenKeys), SecretText.Mask(_reported = failure.Message));
         }
         finally
         {

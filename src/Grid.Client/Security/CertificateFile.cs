@@ -7,6 +7,7 @@ namespace Grid.Client.Security;
 internal static class CertificateFile
 {
     private const string PasswordSetting = $"{GridSecurityOptions.Section}:{nameof(GridSecurityOptions.Password)}";
+    private const string KeySetting = $"{GridSecurityOptions.Section}:{nameof(GridSecurityOptions.Key)}";
 
     /// <summary>Loads the certificate that has the key, wherever it is in the file.</summary>
     /// <param name="file">The certificate file.</param>
@@ -62,13 +63,12 @@ internal static class CertificateFile
 
     private static X509Certificate2 WithKey(X509Certificate2Collection chain, string keyFile, string[] passwords)
     {
+        // The error of a missing file would repeat the setting, which may be the key itself.
+        if (!File.Exists(keyFile))
+            throw new CryptographicException($"{KeySetting} is not the path of a file that exists. Specify the key's file, not its text");
         string key = File.ReadAllText(keyFile);
         if (!key.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
-        {
-            throw new CryptographicException(
-                $"{keyFile} contains no private key in PEM format. Set {GridSecurityOptions.Section}:{nameof(GridSecurityOptions.Key)} to the key file");
-        }
-
+            throw new CryptographicException($"{keyFile} contains no private key in PEM format. Set {KeySetting} to the key file");
         if (key.Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal))
             throw new CryptographicException($"the key in {keyFile} is encrypted in OpenSSL's traditional format. Convert it with 'openssl pkcs8 -topk8'");
         bool isEncrypted = key.Contains("-----BEGIN ENCRYPTED PRIVATE KEY-----", StringComparison.Ordinal);

@@ -147,5 +147,6 @@ internal sealed class ClusterCertificates
     }
 
     private static OptionsValidationException Wrong(string key, string value, string why) =>
-        new(GridSecurityOptions.Section, typeof(GridSecurityOptions), [$"{GridSecurityOptions.Section}:{key} is {value}, which cannot be used: {why}."]);
+        new(GridSecurityOptions.Section, typeof(GridSecurityOptions),
+            [$"{GridSecurityOptions.Section}:{key} is {SecretText.Mask(value)}, which cannot be used: {SecretText.Mask(why)}."]);
 }

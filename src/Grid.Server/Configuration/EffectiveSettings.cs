@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Hosting;
+using Grid.Client.Security;
 using Grid.Server.Stores;
 using Grid.Silo;
 using Grid.Silo.Hosting;
@@ -17,10 +18,13 @@ internal sealed record EffectiveSetting(string Key, string Value, string Source)
 /// <summary>Lists the effective value and source of each setting.</summary>
 internal static class EffectiveSettings
 {
-    private const string Mask = "***";
+    private const string Mask = SecretText.Hidden;
 
     /// <summary>Returns all known keys. Unknown keys are omitted because their values may contain secrets.</summary>
-    public static IEnumerable<EffectiveSetting> Of(ServerConfiguration configuration)
+    public static IEnumerable<EffectiveSetting> Of(ServerConfiguration configuration) =>
+        Read(configuration).Select(static setting => setting with { Value = SecretText.Mask(setting.Value) });
+
+    private static IEnumerable<EffectiveSetting> Read(ServerConfiguration configuration)
     {
         ClusteringProvider provider = Enum.TryParse(configuration.Root[$"{ClusteringSettings.Section}:{nameof(ClusteringSettings.Provider)}"], ignoreCase: true, out ClusteringProvider named) ? named : default;
         GridOptions defaults = new() { IsEmbedded = configuration.IsApplication };
@@ -38,7 +42,10 @@ internal static class EffectiveSettings
 
             // Almost any word parses as a Redis host name, so only connection string settings are parsed.
             bool isConnection = setting.Name.EndsWith(nameof(ClusteringSettings.ConnectionString), StringComparison.Ordinal);
-            string shown = setting.Rule.Secret ? Hide(value, isConnection ? ServerSettings.Decide(provider, value) : ClusteringProvider.Development) : value;
+            ClusteringProvider syntax = isConnection ? ServerSettings.Decide(provider, value) : ClusteringProvider.Development;
+            string shown = setting.Rule.Secret ? Hide(value, syntax)
+                : IsMissingSecretFile(setting, value, configuration) ? Mask
+                : value;
             yield return new EffectiveSetting(setting.Key, shown, configuration.OriginOf(setting.Key).ToString());
         }
 
@@ -78,6 +85,12 @@ internal static class EffectiveSettings
                 return Mask;
         }
     }
+
+    /// <summary>Such a value may be the secret itself.</summary>
+    private static bool IsMissingSecretFile(Setting setting, string value, ServerConfiguration configuration) =>
+        setting.Property.DeclaringType == typeof(GridSecurityOptions)
+        && setting.Name is nameof(GridSecurityOptions.Key) or nameof(GridSecurityOptions.TokenFile)
+        && value.Length > 0 && !File.Exists(configuration.Locate(value));
 
     private static IEnumerable<Setting> OfApplication() => SettingsSection.Of(SiloSection.Section, new EmbeddedSiloSection(), "").Settings
         .Concat(SettingsCatalog.All.Where(static setting =>

@@ -2,6 +2,7 @@ using System.Net;
 using Grid.Client;
 using Grid.Client.Hosting;
 using Grid.Client.Pipelines;
+using Grid.Client.Security;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -169,7 +170,7 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     }
 
     private static OptionsValidationException Invalid(IEnumerable<string> errors) =>
-        new(GridConstants.ConfigurationSection, typeof(GridOptions), errors);
+        new(GridConstants.ConfigurationSection, typeof(GridOptions), errors.Select(SecretText.Mask));
 
     private string ChooseId(string configured, string earlier, string orleansDefault)
     {

@@ -1,3 +1,4 @@
+using Grid.Client.Security;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -42,7 +43,7 @@ internal sealed partial class HostedSettings(
             SectionReader reader = new(host.Configuration);
             string changed = string.Join(", ", _reload.Apply(reader));
             if (reader.Errors.Count > 0)
-                LogRefused(string.Join(' ', reader.Errors));
+                LogRefused(SecretText.Mask(string.Join(' ', reader.Errors)));
             else if (changed.Length > 0)
                 LogChanged(changed);
             foreach (string warning in reader.Warnings.Except(_warnings))

@@ -104,8 +104,18 @@ internal sealed class ServerSettings
     public static ServerSettings? TryRead(
         ServerConfiguration configuration, out List<string> errors, out List<SettingWarning> warnings, bool startsSilo = false)
     {
-        if (configuration.IsApplication)
-            return ApplicationSettings.TryRead(configuration, out errors, out warnings, startsSilo);
+        ServerSettings? settings = configuration.IsApplication
+            ? ApplicationSettings.TryRead(configuration, out errors, out warnings, startsSilo)
+            : TryReadServer(configuration, out errors, out warnings, startsSilo);
+        errors = errors.ConvertAll(SecretText.Mask);
+        warnings = warnings.ConvertAll(static warning => warning with { Text = SecretText.Mask(warning.Text) });
+        settings?.Warnings.AddRange(warnings.Select(static warning => warning.Text));
+        return settings;
+    }
+
+    private static ServerSettings? TryReadServer(
+        ServerConfiguration configuration, out List<string> errors, out List<SettingWarning> warnings, bool startsSilo)
+    {
         SettingsReader reader = new(configuration);
         SiloSettings silo = reader.Read(SiloSection.Section, new SiloSettings());
         ClusteringSettings clustering = reader.Read(ClusteringSettings.Section, new ClusteringSettings());
@@ -210,7 +220,6 @@ internal sealed class ServerSettings
         };
         if (settings.Exposure is { } exposure)
             warnings.Add(new SettingWarning(SettingWarningKind.Exposure, exposure));
-        settings.Warnings.AddRange(warnings.Select(static warning => warning.Text));
         return settings;
 
         OriginKind OriginOf(string key) => configuration.OriginOf($"{ClusteringSettings.Section}:{key}").Kind;

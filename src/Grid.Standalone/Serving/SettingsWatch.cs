@@ -1,3 +1,4 @@
+using Grid.Client.Security;
 using Grid.Node.Time;
 using Grid.Server.Configuration;
 using Grid.Silo;
@@ -78,7 +79,7 @@ internal sealed partial class SettingsWatch(ServerSettings settings, GridSetting
             SettingsReader reader = new(settings.Configuration.Reload());
             _reload.Apply(reader);
             if (reader.Errors.Count > 0)
-                return string.Join(" ", reader.Errors);
+                return SecretText.Mask(string.Join(" ", reader.Errors));
             foreach (string warning in reader.Warnings)
                 LogWarning(warning);
             LogApplied(file);
