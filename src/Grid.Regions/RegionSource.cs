@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Grid.Regions;
 
-/// <summary>Follows another Grid; see src/docs/internals/regions.md.</summary>
+/// <summary>Follows another Grid; see src/docs/internals/following.md.</summary>
 internal sealed class RegionSource(RegionConnector connector, TimeProvider time, ILogger logger) : IFollowSource
 {
     /// <summary>The option with the source's <see cref="RegionDescription.DataId"/> when the operator last confirmed the link.</summary>

@@ -7,7 +7,7 @@ using Grid.Formats.Operations;
 namespace Grid.Client.Near;
 
 /// <summary>Answers linearizable reads from the near cache, for the keyspaces whose primaries grant leases. Thread-safe.</summary>
-/// <remarks>See src/docs/internals/leased-cache.md. It does nothing until a primary has offered a keyspace.</remarks>
+/// <remarks>See src/docs/internals/near-cache.md. It does nothing until a primary has offered a keyspace.</remarks>
 internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore store, NearClock clock) : ILeasedCache
 {
     private const int NotLeasedPauseMs = 2000;

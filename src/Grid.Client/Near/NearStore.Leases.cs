@@ -2,7 +2,7 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Near;
 
-/// <content>The entries that a lease keeps current. See src/docs/internals/leased-cache.md for the rules.</content>
+/// <content>The entries that a lease keeps current. See src/docs/internals/near-cache.md for the rules.</content>
 internal sealed partial class NearStore
 {
     private readonly List<NearEntry> _found = [];

@@ -17,7 +17,7 @@ internal enum CacheAccess
 }
 
 /// <summary>The constants and hashes that a primary and the holders of its cache leases share.</summary>
-/// <remarks>See src/docs/internals/leased-cache.md for the protocol, and src/docs/reference/formats.md for the layouts.</remarks>
+/// <remarks>See src/docs/internals/near-cache.md for the protocol, and src/docs/reference/formats.md for the layouts.</remarks>
 internal static class CacheLease
 {
     /// <summary>The number of slots in which a primary tracks the keys of its holders.</summary>

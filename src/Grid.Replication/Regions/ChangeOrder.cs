@@ -5,7 +5,7 @@ namespace Grid.Replication.Regions;
 
 /// <summary>
 /// Merges the steps of all source shards into groups, so that the follower applies each transaction completely or not at all. The rules are
-/// in src/docs/internals/regions.md.
+/// in src/docs/internals/following.md.
 /// </summary>
 /// <remarks>
 /// <para>

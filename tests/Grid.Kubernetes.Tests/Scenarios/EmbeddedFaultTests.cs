@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
@@ -186,7 +187,14 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
                 chain outgoing { type filter hook output priority 0; ip daddr { {{blocked}} } drop; }
             }
             """);
-        await Task.Delay(FaultTime, Token);
+
+        // The successor of a dead silo can't join during the partition either, so it is declared dead too.
+        for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < FaultTime;)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), Token);
+            Array.ForEach(Running, static pod => pod.AllowExit());
+        }
+
         await Wait.UntilAsync("exactly one half serves", async () =>
         {
             int serving = (await Task.WhenAll(Running.Select(ServesAsync))).Count(static serves => serves);

@@ -5,7 +5,7 @@ using Grid.Formats.Mutations;
 
 namespace Grid.Tests.Simulation;
 
-/// <content>Checks the rules of src/docs/internals/leased-cache.md for every entry with which a holder would answer.</content>
+/// <content>Checks the rules of src/docs/internals/near-cache.md for every entry with which a holder would answer.</content>
 internal sealed partial class Oracle
 {
     /// <summary>With more holders, each step checks only this many of them.</summary>

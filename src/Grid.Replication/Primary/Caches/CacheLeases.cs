@@ -12,7 +12,7 @@ internal sealed record CacheDelay(string Holder, long UnixMs, string[] Keyspaces
 
 /// <summary>
 /// Grants and revokes the leases under which clients cache the shard's keys, and limits what may commit without their acknowledgements. The
-/// rules are in src/docs/internals/leased-cache.md.
+/// rules are in src/docs/internals/near-cache.md.
 /// </summary>
 /// <remarks>Each holder has one request waiting here, whose response carries its invalidations and its next lease.</remarks>
 internal sealed class CacheLeases(PrimaryTerm term, IEntropy entropy)

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Grid.Tests.Regions.Simulated;
 
-/// <summary>One shard in each of two clusters that follow each other. It asserts invariant R5 of src/docs/internals/regions.md.</summary>
+/// <summary>One shard in each of two clusters that follow each other. It asserts invariant R5 of src/docs/internals/following.md.</summary>
 internal static class EpochSimulation
 {
     /// <summary>The most that a recovery from disk or an accepted loss skips.</summary>

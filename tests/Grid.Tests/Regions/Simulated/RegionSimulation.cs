@@ -11,7 +11,7 @@ namespace Grid.Tests.Regions.Simulated;
 
 /// <summary>
 /// A follower of a source that fails over and loses its backlog. The follower crashes between any two groups. The exporter, the order, the
-/// positions, the comparison and the changes are the real ones. It asserts invariants R1 to R4 of src/docs/internals/regions.md.
+/// positions, the comparison and the changes are the real ones. It asserts invariants R1 to R4 of src/docs/internals/following.md.
 /// </summary>
 internal sealed class RegionSimulation : IDisposable
 {
