@@ -1,6 +1,5 @@
 using System.Net;
 using Grid.Silo.Metadata;
-using Grid.Silo.Records;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
