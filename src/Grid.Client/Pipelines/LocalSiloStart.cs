@@ -2,7 +2,7 @@ namespace Grid.Client.Pipelines;
 
 /// <summary>Starts the silo of this process at the first call, and lets calls wait for the cluster during the startup. Thread-safe.</summary>
 /// <param name="start">Starts the silo unless the host has done that, and completes when the startup is over.</param>
-/// <param name="limit">How long calls can wait after the silo begins to start, even if their own timeouts are shorter.</param>
+/// <param name="limit">How long calls can wait for the start to begin or to end, even if their timeouts are shorter.</param>
 internal sealed class LocalSiloStart(Func<Task> start, TimeSpan limit)
 {
     private readonly Lock _lock = new();
@@ -60,10 +60,10 @@ internal sealed class LocalSiloStart(Func<Task> start, TimeSpan limit)
             _hasCalls = true;
             if (Mode != SiloStartMode.Host || _begun.Task.IsCompleted)
                 StartOnce();
-            leftMs = _deadlineMs - Environment.TickCount64 ?? 0;
+            leftMs = _deadlineMs - Environment.TickCount64 ?? timeoutMs + (long)limit.TotalMilliseconds;
         }
 
-        return Failed.IsCompleted ? 0 : (int)Math.Max(timeoutMs, leftMs);
+        return Failed.IsCompleted ? 0 : int.CreateSaturating(Math.Max(timeoutMs, leftMs));
     }
 
     /// <summary>Creates the error for a call that has not reached the cluster during the startup.</summary>
@@ -79,7 +79,8 @@ internal sealed class LocalSiloStart(Func<Task> start, TimeSpan limit)
             ? new($"The cluster of this application's silo was not ready within {limit.TotalSeconds:0.#} s, so nothing was sent. Start " +
                 "the other instances, or raise Silo:StartWaitSeconds.")
             : new("The host has not started the silo of this application yet, and Silo:StartMode is Host, so nothing was sent. Make the " +
-                "call in a hosted service that is registered after AddGrid(), or remove that setting.");
+                "call in a hosted service that is registered after AddGrid(). To let a background call wait longer, raise " +
+                "Silo:StartWaitSeconds.");
     }
 
     private void StartOnce()

@@ -17,11 +17,13 @@ internal sealed partial class FirstUse : IDisposable
     private readonly ILogger<FirstUse> _logger;
     private Owner _owner;
 
-    public FirstUse(IServiceProvider services, HostSettings settings, ILogger<FirstUse> logger)
+    public FirstUse(IServiceProvider services, HostSettings settings, IOptions<GridClientOptions> client, ILogger<FirstUse> logger)
     {
         _services = services;
         _logger = logger;
         TimeSpan limit = settings.StartWait > TimeSpan.Zero ? settings.StartWait : HostSettings.DefaultStartWait;
+        if (client.Value.Optional && settings.StartMode != SiloStartMode.Host)
+            limit = client.Value.Timeout;
         Calls = new LocalSiloStart(StartAsync, limit) { Mode = settings.StartMode };
     }
 

@@ -5,8 +5,8 @@ using Orleans.Configuration;
 
 namespace Grid.Silo.Hosting;
 
-/// <summary>Fails the startup of an application whose settings point away from the data that it has stored with the defaults.</summary>
-/// <remarks><see cref="ClusterBootstrap"/> checks the shard count, and the folders of a cluster without metadata.</remarks>
+/// <summary>Fails the startup of an application whose settings point away from the data that it has stored.</summary>
+/// <remarks><see cref="ClusterBootstrap"/> checks them against the metadata, and before it creates a cluster.</remarks>
 internal sealed class HiddenDataCheck(
     IServiceProvider services,
     SiloSetup setup,
@@ -23,7 +23,19 @@ internal sealed class HiddenDataCheck(
     public void Participate(ISiloLifecycle lifecycle)
     {
         lifecycle.Subscribe(nameof(HiddenDataCheck), ServiceLifecycleStage.First, CheckFolderAsync);
+        lifecycle.Subscribe(nameof(HiddenDataCheck), Stage, CheckShardCountAsync);
         lifecycle.Subscribe(nameof(HiddenDataCheck), Stage, CheckStorageAsync);
+    }
+
+    /// <summary>Only the data directory knows the count if the metadata was in memory.</summary>
+    private Task CheckShardCountAsync(CancellationToken cancellation)
+    {
+        int stored = new ClusterMark(grid.Value, silo.SiloAddress).ShardCount;
+        return stored == 0 || stored == grid.Value.ShardCount
+            ? Task.CompletedTask
+            : throw new OrleansConfigurationException(
+                $"Grid:ShardCount is {grid.Value.ShardCount}, but this cluster was created with {stored} shards, and the count cannot be " +
+                $"changed. Set it to {stored}. To start without the data, move {grid.Value.FolderOf(silo.SiloAddress.Endpoint, "")} away.");
     }
 
     /// <summary>An external store keeps the metadata, so a silo with a new folder would otherwise join without its copies.</summary>

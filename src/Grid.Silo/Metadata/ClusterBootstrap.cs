@@ -306,7 +306,7 @@ internal sealed partial class ClusterBootstrap(
         });
         await _store.WriteAsync(state, found);
         Known = found;
-        string lost = string.Create(CultureInfo.InvariantCulture, $"the metadata store has no data for this cluster, but this silo has copies of {restored} shards on disk, so it will not bootstrap an empty cluster. Restore the store, or start every silo that has copies and run 'grid shard accept-loss all' to continue with the best copies");
+        string lost = string.Create(CultureInfo.InvariantCulture, $"the metadata store has no data for this cluster, but this silo has copies of {restored} shards on disk, so it will not bootstrap an empty cluster. If the ServiceId or the store was changed, undo that. Restore the store, or start every silo that has copies and run 'grid shard accept-loss all' to continue with the best copies");
         LogRemembered(lost);
         events.Add(EventKind.Failure, EventSeverity.Error, lost);
     }

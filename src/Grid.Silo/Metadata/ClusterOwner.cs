@@ -37,12 +37,21 @@ internal sealed class ClusterOwner(IServiceProvider services)
     /// <summary>
     /// Returns the reason why the metadata belongs to another cluster, or null if it belongs to this one or has no owner.
     /// </summary>
-    public string? WhyForeign(ClusterState state) => state.ClusterId.Length == 0 || (state.ClusterId == _own.ClusterId && state.ServiceId == _own.ServiceId)
-        ? null
-        : $"The shard records of service '{state.ServiceId}' in this store belong to cluster '{state.ClusterId}', but this silo " +
+    public string? WhyForeign(ClusterState state)
+    {
+        if (state.ClusterId.Length == 0 || (state.ClusterId == _own.ClusterId && state.ServiceId == _own.ServiceId))
+            return null;
+        if (state.ClusterId == _own.ClusterId)
+        {
+            return $"Cluster '{state.ClusterId}' was created with the ServiceId '{state.ServiceId}', but this silo has " +
+                $"'{_own.ServiceId}'. Set Silo:ServiceId to '{state.ServiceId}', or give another cluster its own store.";
+        }
+
+        return $"The shard records of service '{state.ServiceId}' in this store belong to cluster '{state.ClusterId}', but this silo " +
             $"is in cluster '{_own.ClusterId}'. Two clusters cannot share metadata. Give this cluster its own {Separator}, " +
             $"or set its ClusterId (Silo:ClusterId) to '{state.ClusterId}' if it is the same cluster. " +
             "A blue/green deployment keeps its data by keeping the ClusterId; only an application with the Cache profile can change it.";
+    }
 
     /// <summary>
     /// Returns an error if another member uses a different service ID, or null if none does or their versions do not report it.

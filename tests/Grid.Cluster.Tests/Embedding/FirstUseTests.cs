@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client;
+using Grid.Client.Pipelines;
 using Grid.Silo;
 using Grid.Silo.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -32,9 +33,30 @@ public sealed class FirstUseTests
     [Fact]
     public async Task In_the_host_mode_an_earlier_call_fails_and_names_the_setting()
     {
-        using IHost host = Build(static _ => { }, "Silo:StartMode=Host");
+        using IHost host = Build(static _ => { }, "Silo:StartMode=Host", "Silo:StartWaitSeconds=1");
         await AssertFailsAsync(host, "Silo:StartMode is Host");
         Assert.False(host.Services.GetRequiredService<GridHealth>().IsStarted);
+    }
+
+    [Fact]
+    public void In_the_host_mode_a_call_can_outlast_a_migration()
+    {
+        LocalSiloStart calls = new(static () => Task.CompletedTask, TimeSpan.FromSeconds(30)) { Mode = SiloStartMode.Host };
+        Assert.Equal(35_000, calls.BeginCall(5000));
+    }
+
+    [Fact]
+    public async Task An_early_call_of_an_optional_grid_waits_only_for_the_timeout()
+    {
+        using Socket missing = EmbeddedHost.BindRefused();
+        using IHost host = Build(
+            static builder => builder.Services.Configure<GridClientOptions>(static client =>
+            {
+                client.Optional = true;
+                client.Timeout = TimeSpan.FromSeconds(1);
+            }),
+            $"ConnectionStrings:grid={missing.LocalEndPoint}");
+        await AssertFailsAsync(host, "not ready within 1 s");
     }
 
     [Fact]

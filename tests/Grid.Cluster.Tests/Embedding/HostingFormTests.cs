@@ -100,6 +100,11 @@ public sealed class HostingFormTests
         AssertRefusedAsync(() => Build(Form.SiloBuilder, UseProvider, settings), reason);
 
     [Fact]
+    public Task No_form_replaces_an_ID_that_the_code_has_set() => Assert.AllAsync(Forms, static form => AssertRefusedAsync(
+        () => Build(form, static silo => silo.Configure<ClusterOptions>(static ids => ids.ServiceId = "shop"), "Silo:ServiceId=carts"),
+        "would change the application's ServiceId from 'shop' to 'carts'"));
+
+    [Fact]
     public async Task A_setting_that_would_hide_stored_data_fails_the_startup()
     {
         using TemporaryDirectory folder = new();
@@ -109,6 +114,7 @@ public sealed class HostingFormTests
         await RunAsync("", static carts => carts.SetAsync("a", "tea", cancellationToken: Token).AsTask());
 
         await AssertRefusedAsync(() => BuildWith("Grid:ShardCount=3"), "this cluster was created with 2 shards");
+        await AssertRefusedAsync(() => BuildWith("Grid:ShardCount=3", new TestRecordStorage()), "this cluster was created with 2 shards");
         await AssertRefusedAsync(() => BuildWith("Grid:RecordStorage=other"), "the storage 'grid' has this cluster's metadata");
         await RunAsync("", static async carts => Assert.Equal("tea", (await carts.GetAsync("a", cancellationToken: Token)).Value));
 
@@ -124,12 +130,12 @@ public sealed class HostingFormTests
             await host.StopAsync(Token);
         }
 
-        IHost BuildWith(string setting) => Build(
+        IHost BuildWith(string setting, TestRecordStorage? emptied = null) => Build(
             Form.SiloBuilder,
             silo =>
             {
                 silo.UseLocalhostClustering(ports[0], ports[1], new IPEndPoint(IPAddress.Loopback, ports[0]));
-                silo.Services.AddKeyedSingleton<IGrainStorage>(GridConstants.RecordStorage, records);
+                silo.Services.AddKeyedSingleton<IGrainStorage>(GridConstants.RecordStorage, emptied ?? records);
                 silo.Services.AddKeyedSingleton<IGrainStorage>("other", new TestRecordStorage());
             },
             $"{EmbeddedHost.LongTimeout} Grid:ShardCount=2 Silo:SiloPort={ports[0]} {setting}",

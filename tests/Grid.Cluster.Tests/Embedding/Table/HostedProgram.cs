@@ -91,6 +91,8 @@ internal sealed class HostedProgram(HostingRow row, int[] ports, string folder)
         builder.Configuration["Grid:ProbeTimeoutMs"] = "5000";
         if (row.StartMode is not null)
             builder.Configuration["Silo:StartMode"] = row.StartMode;
+        if (row.Call == EarlyCall.FailedCallThenMigration)
+            builder.Configuration["Silo:StartWaitSeconds"] = "1";
         builder.Services.Configure<GridClientOptions>(static client => client.Timeout = CallTimeout);
         AddEarlierServices(builder.Services);
         AddGrid(builder);
