@@ -106,6 +106,24 @@ public sealed class DistributedCacheTests
         }
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(WindowMs / 2)]
+    public void A_refresh_neither_reads_nor_writes_the_value(int ageMs)
+    {
+        Set("a", new byte[1000], Slides);
+        _cluster.Run(ageMs);
+        Over(RefreshAsync());
+        Assert.Equal(0, _cluster.Shards.Sum(static shard => shard.ValuesRead));
+        Assert.Equal(1, Writes);
+
+        async Task<bool> RefreshAsync()
+        {
+            await _cache.RefreshAsync("a", TestContext.Current.CancellationToken).ConfigureAwait(false);
+            return true;
+        }
+    }
+
     [Fact]
     public void An_entry_expires_as_the_contract_specifies()
     {
