@@ -1,13 +1,16 @@
 using System.Threading.Channels;
 using Grid.Client.Pipelines;
 using Grid.Client.Routing;
+using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Feeds;
 
 /// <summary>A page that a reader received from a shard.</summary>
 /// <param name="Shard">The reader's state for that shard.</param>
-/// <param name="Bytes">The encoded changes, or null to report that the shard is not responding.</param>
+/// <param name="Bytes">
+/// The encoded changes, or null to report that the shard is not responding. Readers share them, so they can include other prefixes.
+/// </param>
 internal readonly record struct ReadPage(ShardReader Shard, byte[]? Bytes);
 
 /// <summary>One enumeration of changes. Buffers the pages from all of its shards until they are consumed.</summary>
@@ -77,6 +80,9 @@ internal sealed class ChangeReader : IDisposable
             await _pages.Reader.WaitToReadAsync(token).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Returns whether a change of a page belongs to this enumeration.</summary>
+    public bool Concerns(in EntryChange change) => change.Kind == MutationKind.Clear || change.Key.StartsWith(Prefix);
 
     public void Add(in ReadPage page) => _pages.Writer.TryWrite(page);
 
@@ -168,6 +174,12 @@ internal sealed class ShardReader : IShardSubscriber
 
     public long ResponseDueInMs => long.MaxValue;
 
+    public OperationFlags Flags =>
+        (Reader.WithValues ? default : OperationFlags.KeysOnly) | (Reader.WithEvents ? OperationFlags.WithEvents : default);
+
+    /// <summary>Whether the primary accepts a <see cref="SharedPoll"/>, by the last result. Only the feed's loop uses it.</summary>
+    public bool CanSharePoll { get; set; }
+
     /// <summary>Whether the buffer can take another page.</summary>
     public bool WantsMore
     {
@@ -196,7 +208,7 @@ internal sealed class ShardReader : IShardSubscriber
         return new Operation
         {
             Kind = OperationKind.Changes,
-            Flags = (Reader.WithValues ? default : OperationFlags.KeysOnly) | (Reader.WithEvents ? OperationFlags.WithEvents : default),
+            Flags = Flags,
             Key = Reader.Prefix,
             Cursor = version,
             Delta = lineage,
@@ -207,9 +219,22 @@ internal sealed class ShardReader : IShardSubscriber
 
     public void EndPoll(in OperationResult result)
     {
-        ChangePageReader header = new(result.Value);
-        (ulong next, long lineage) = (header.Next, header.Lineage);
-        byte[]? page = header.Missed || header.Count > 0 ? result.Value.ToArray() : null;
+        CanSharePoll = result.Number == PrefixList.Supported;
+        byte[]? copy = null;
+        Accept(result.Value, ref copy);
+    }
+
+    /// <summary>Advances over a page, and buffers it if it has anything for this reader.</summary>
+    /// <param name="received">The page.</param>
+    /// <param name="copy">The page's copy, which the first reader that needs it creates.</param>
+    public void Accept(ReadOnlySpan<byte> received, ref byte[]? copy)
+    {
+        ChangePageReader changes = new(received);
+        (ulong next, long lineage) = (changes.Next, changes.Lineage);
+        bool isNeeded = changes.Missed;
+        while (!isNeeded && changes.TryRead(out EntryChange change))
+            isNeeded = Reader.Concerns(change);
+        byte[]? page = isNeeded ? copy ??= received.ToArray() : null;
         bool starts;
         lock (_lock)
         {
@@ -230,6 +255,8 @@ internal sealed class ShardReader : IShardSubscriber
     /// <summary>Reports silence once per interval while the shard does not respond.</summary>
     public void ReportSilence(long receivedAtMs, long nowMs)
     {
+        // The next primary may run an older version, which would hold a shared poll until its timeout.
+        CanSharePoll = false;
         lock (_lock)
         {
             if (Reader.SilentAfterMs == 0 || _reportsSilence || nowMs - Math.Max(receivedAtMs, _silenceReportedAtMs) < Reader.SilentAfterMs)

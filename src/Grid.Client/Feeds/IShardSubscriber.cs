@@ -3,10 +3,8 @@ using Grid.Formats.Operations;
 namespace Grid.Client.Feeds;
 
 /// <summary>Receives the changes of one keyspace from a <see cref="ShardFeed"/>, which polls for it once at a time.</summary>
-internal interface IShardSubscriber
+internal interface IShardSubscriber : IShardPoll
 {
-    string Keyspace { get; }
-
     /// <summary>Whether to include the subscriber in the next poll. The feed reads this under its lock.</summary>
     bool WantsMore { get; }
 
@@ -15,13 +13,6 @@ internal interface IShardSubscriber
 
     /// <summary>Called before each poll. Returns true if the subscriber has left the feed, for example for another shard.</summary>
     bool TryLeave(KeyspaceRouting routing, int shardCount);
-
-    /// <summary>Returns the operation for the poll that is about to be sent.</summary>
-    /// <param name="isUrgent">Whether the response of any subscriber is due.</param>
-    Operation BeginPoll(bool isUrgent);
-
-    /// <summary>Handles the successful result of the latest poll.</summary>
-    void EndPoll(in OperationResult result);
 
     /// <summary>Called after each failed poll.</summary>
     void ReportSilence(long receivedAtMs, long nowMs);

@@ -90,7 +90,9 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     private async Task RunAsync()
     {
         int failures = 0;
-        while (TryBegin(out IShardSubscriber[] asking, out Task activity))
+        List<IShardSubscriber> asking = [];
+        PollMerger merger = new();
+        while (TryBegin(asking, out Task activity))
         {
             // Disposal closes only the current feeds. A feed of a previous cluster must close itself.
             if (dispatcher.IsClosed)
@@ -99,7 +101,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
                 continue;
             }
 
-            if (asking.Length == 0)
+            if (asking.Count == 0)
             {
                 await new QueuedResumption(activity, dispatcher.Work);
                 continue;
@@ -108,7 +110,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             bool isWell;
             try
             {
-                isWell = await AskAsync(asking, activity).ConfigureAwait(false);
+                isWell = await AskAsync(asking, merger, activity).ConfigureAwait(false);
             }
             catch (Exception internalError) when (internalError is not OutOfMemoryException)
             {
@@ -137,12 +139,13 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     }
 
     /// <summary>Gets the readers that have buffer space. Returns false if the feed has no readers.</summary>
-    private bool TryBegin(out IShardSubscriber[] asking, out Task activity)
+    private bool TryBegin(List<IShardSubscriber> asking, out Task activity)
     {
         lock (_lock)
         {
             _runs = _readers.Count > 0;
-            asking = [.. _readers.Where(static reader => reader.WantsMore)];
+            asking.Clear();
+            asking.AddRange(_readers.Where(static reader => reader.WantsMore));
             _activity = new TaskCompletionSource();
             activity = _activity.Task;
             return _runs;
@@ -150,17 +153,18 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
     }
 
     /// <returns>False if the poll failed and must be retried after a delay.</returns>
-    private async Task<bool> AskAsync(IShardSubscriber[] asking, Task activity)
+    private async Task<bool> AskAsync(List<IShardSubscriber> asking, PollMerger merger, Task activity)
     {
         KeyspaceRouting routing = dispatcher.Routing;
-        if (Array.Exists(asking, reader => reader.TryLeave(routing, dispatcher.ShardCount)))
+        if (asking.Exists(reader => reader.TryLeave(routing, dispatcher.ShardCount)))
             return true;
 
         // The client keeps the time, because an idle shard checks its polls only a few times per second.
         long dueInMs = asking.Min(static reader => reader.ResponseDueInMs);
         bool isUrgent = dueInMs < MinHoldMs, endsWhenDue = !isUrgent && dueInMs < WaitMs + LateMs;
         TimeSpan timeout = TimeSpan.FromMilliseconds(endsWhenDue ? dueInMs : WaitMs + LateMs);
-        Task<PooledBuffer> call = SendAsync(Write(asking, routing.Version, isUrgent));
+        List<IShardPoll> polls = merger.Merge(asking);
+        Task<PooledBuffer> call = SendAsync(Write(polls, routing.Version, isUrgent));
         await new QueuedResumption(Task.WhenAny(call, activity).WaitAsync(timeout, dispatcher.Clock.Time), dispatcher.Work);
         if (!call.IsCompleted)
         {
@@ -180,7 +184,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         retries.OnResponse(dispatcher.Clock.NowMs);
         try
         {
-            if (!Read(reply.Span, asking))
+            if (!Read(reply.Span, asking, polls))
                 return false;
         }
         finally
@@ -210,7 +214,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             _ = late.Exception;
     }
 
-    private PooledBuffer Write(IShardSubscriber[] asking, long routingVersion, bool isUrgent)
+    private PooledBuffer Write(List<IShardPoll> polls, long routingVersion, bool isUrgent)
     {
         PooledBuffer request = PooledBuffer.Rent(256);
         new RequestHeader(shard, client, 0, 0, 0, WaitMs, WriteDurability.Replicated, Committed: false)
@@ -219,13 +223,13 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             RoutingVersion = routingVersion,
         }.Write(request);
         OperationWriter writer = new(request);
-        foreach (IShardSubscriber reader in asking)
-            writer.Write(reader.Keyspace, reader.BeginPoll(isUrgent));
+        foreach (IShardPoll poll in polls)
+            writer.Write(poll.Keyspace, poll.BeginPoll(isUrgent));
         RequestHeader.PatchCount(request, writer.Count);
         return request;
     }
 
-    private bool Read(ReadOnlySpan<byte> reply, IShardSubscriber[] asking)
+    private bool Read(ReadOnlySpan<byte> reply, List<IShardSubscriber> asking, List<IShardPoll> polls)
     {
         ReplyHeader header = ReplyHeader.Read(reply);
         switch (header.Status)
@@ -250,7 +254,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         Volatile.Write(ref _receivedAtMs, dispatcher.Clock.NowMs);
         SpanReader results = new(reply[ReplyHeader.Length..]);
         bool isRoutingCurrent = true;
-        foreach (IShardSubscriber reader in asking)
+        foreach (IShardPoll poll in polls)
         {
             OperationResult result = OperationResult.Read(ref results);
             if (result.Status == OperationStatus.RoutingChanged)
@@ -262,21 +266,21 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
 
             if (result.Status != OperationStatus.Ok)
             {
-                Fail([reader], new GridAccessDeniedException(
-                    $"This client's user lacks permission to watch keyspace '{reader.Keyspace}'. Watching requires scan permission, " +
+                Fail(poll is SharedPoll shared ? shared.Readers : [(IShardSubscriber)poll], new GridAccessDeniedException(
+                    $"This client's user lacks permission to watch keyspace '{poll.Keyspace}'. Watching requires scan permission, " +
                     "and read permission to include values. An administrator can grant them with `grid user grant --add`.")
-                { Shard = shard, Keyspace = reader.Keyspace });
+                { Shard = shard, Keyspace = poll.Keyspace });
                 continue;
             }
 
-            reader.EndPoll(result);
+            poll.EndPoll(result);
         }
 
         return isRoutingCurrent;
     }
 
     /// <summary>Removes readers and ends their enumerations with an exception.</summary>
-    private void Fail(IShardSubscriber[] readers, Exception reason)
+    private void Fail(IReadOnlyList<IShardSubscriber> readers, Exception reason)
     {
         foreach (IShardSubscriber reader in readers)
         {
@@ -285,7 +289,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         }
     }
 
-    private void ReportSilence(IShardSubscriber[] asking)
+    private void ReportSilence(List<IShardSubscriber> asking)
     {
         foreach (IShardSubscriber reader in asking)
             reader.ReportSilence(Volatile.Read(ref _receivedAtMs), dispatcher.Clock.NowMs);

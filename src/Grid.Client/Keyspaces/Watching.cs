@@ -122,7 +122,7 @@ internal static class Watching
                 continue;
             }
 
-            if (only is not null && change.Key.Length != only.Length)
+            if (!page.Shard.Reader.Concerns(change) || (only is not null && change.Key.Length != only.Length))
                 continue;
             ReadOnlyMemory<byte> key = Scan.Within(bytes, change.Key);
             bool hasValue = change.Kind == MutationKind.Set && page.Shard.Reader.WithValues;

@@ -29,10 +29,7 @@ internal sealed class ChangePoll
     private const int MaxPatchedPageBytes = 65 << 20;
 
     private readonly string _keyspace;
-
-    /// <summary>The prefix of the keys, or a <see cref="KeyList"/>.</summary>
-    private readonly byte[] _filter;
-    private readonly bool _hasKeyList;
+    private readonly ChangeFilter _filter;
     private readonly bool _withValues;
     private readonly bool _withEvents;
     private readonly int _entriesMax;
@@ -46,8 +43,7 @@ internal sealed class ChangePoll
     public ChangePoll(in Operation operation)
     {
         _keyspace = Encoding.UTF8.GetString(operation.Keyspace);
-        _filter = operation.Key.ToArray();
-        _hasKeyList = KeyList.IsIn(operation);
+        _filter = new ChangeFilter(operation);
 
         // A cache does not set KeysOnly, so that its polls need the permission to read what it keeps.
         IsForCache = operation.Flags.HasFlag(OperationFlags.ForCache);
@@ -138,7 +134,7 @@ internal sealed class ChangePoll
 
     private void WriteResult(PooledBuffer page, bool isProven, PooledBuffer reply)
     {
-        int number = _hasKeyList ? KeyList.Supported : isProven ? 1 : 0;
+        int number = IsForCache ? (isProven ? 1 : 0) : _filter.IsKeyList ? KeyList.Supported : PrefixList.Supported;
         new OperationResult { HasValue = true, Value = page.Span, ExpiryUnixMs = _proof?.ArrivedUnixMs ?? 0, Number = number }.Write(reply);
         page.Release();
     }
@@ -192,16 +188,14 @@ internal sealed class ChangePoll
 
         return mutation.Keyspace == keyspace && mutation.Kind switch
         {
-            MutationKind.Set or MutationKind.Expire => Matches(mutation.Key),
-            MutationKind.Delete => !KeyspaceRemoval.Is(mutation) && Matches(mutation.Key),
+            MutationKind.Set or MutationKind.Expire => _filter.Matches(mutation.Key),
+            MutationKind.Delete => !KeyspaceRemoval.Is(mutation) && _filter.Matches(mutation.Key),
             MutationKind.Clear => true,
             _ => false,
         };
     }
 
-    private bool Concerns(in KeyChange change, int keyspace) => change.Keyspace == keyspace && Matches(change.Key);
-
-    private bool Matches(ReadOnlySpan<byte> key) => _hasKeyList ? KeyList.Contains(_filter, key) : key.StartsWith(_filter);
+    private bool Concerns(in KeyChange change, int keyspace) => change.Keyspace == keyspace && _filter.Matches(change.Key);
 
     /// <summary>Adds a mutation's changes. Those of a compound mutation share its version and are never split between pages.</summary>
     private void Add(ChangePageWriter page, ShardStore store, in Mutation mutation, int keyspace, ulong version, Instant now)
