@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Commands.Batches;
+using Grid.Commands.HyperLogLogs;
 using Grid.Commands.Transactions;
 using Grid.Commands.Unique;
 using Grid.Formats.Binary;
@@ -35,6 +36,8 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     private bool _hasExitedShard;
 
     public Transaction Transaction => transaction;
+
+    public EstimateCache Estimates => field ??= new EstimateCache();
 
     /// <summary>The keyspace of the current command.</summary>
     public string Keyspace { get; private set; } = "";

@@ -5,7 +5,7 @@ using Grid.Formats.Commands;
 
 namespace Grid.Commands.HyperLogLogs;
 
-/// <summary>Commands for strings in the <see cref="HyperLogLogFormat"/>. PFCOUNT is a read, so it uses a cached count but stores none.</summary>
+/// <summary>Commands for strings in the <see cref="HyperLogLogFormat"/>. PFCOUNT is a read, so it stores no count in them.</summary>
 internal static class HyperLogLogCommands
 {
     /// <summary>The cost of unpacking all registers, in the steps of <see cref="Transaction.Spend"/>.</summary>
@@ -66,9 +66,9 @@ internal static class HyperLogLogCommands
 
     private static void Count(CommandContext context, CommandArguments arguments)
     {
-        if (arguments.Count == 2 && context.Open(arguments[1]) is { Exists: true } entry && CachedCount(entry) is { } cached)
+        if (arguments.Count == 2 && context.Open(arguments[1]) is { Exists: true } entry)
         {
-            context.Reply.Integer(cached);
+            context.Reply.Integer(CachedCount(entry) ?? Estimate(context, entry));
             return;
         }
 
@@ -76,6 +76,21 @@ internal static class HyperLogLogCommands
         for (int i = 1; i < arguments.Count; i++)
             MergeInto(context, registers, context.Open(arguments[i]));
         context.Reply.Integer(HyperLogLog.Estimate(registers));
+    }
+
+    private static long Estimate(CommandContext context, Entry entry)
+    {
+        // A hit spends as many steps as a miss, so that the cache cannot decide whether a call exceeds its limit.
+        context.Transaction.Spend(StepsPerMerge);
+        entry.TryGetString(out ReadOnlySpan<byte> stored);
+        UInt128 fingerprint = EstimateCache.FingerprintOf(stored);
+        if (context.Estimates.Find(fingerprint) is { } known)
+            return known;
+        Span<byte> registers = EmptyRegisters(context);
+        HyperLogLogFormat.MergeInto(registers, stored);
+        long count = HyperLogLog.Estimate(registers);
+        context.Estimates.Add(fingerprint, count);
+        return count;
     }
 
     private static void Merge(CommandContext context, CommandArguments arguments)

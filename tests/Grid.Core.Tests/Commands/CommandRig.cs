@@ -26,6 +26,8 @@ internal sealed class CommandRig : IShardRules, IDisposable
 
     public ShardStore Store { get; }
 
+    public CommandContext Context => _context;
+
     public CommandHost Host { get; set; } = CommandHost.Default;
 
     public string Keyspace { get; set; } = "default";

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using System.Text;
+using Grid.Commands.HyperLogLogs;
 using Grid.Core.Tests.Commands.Differential;
 using Grid.Core.Tests.Formats.Oracles;
 using Xunit;
@@ -72,6 +74,25 @@ public sealed class HyperLogLogTests : IDisposable
         Assert.InRange(_rig.LastMutation.Length, 1, 200);
         Run("PFMERGE", "k");
         Assert.Equal("10", Run("TTL", "k").Text);
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(3000)]
+    public void A_value_is_estimated_once_until_it_changes(int elements)
+    {
+        Run(["PFADD", "k", .. Enumerable.Range(0, elements).Select(static i => $"{i}")]);
+        string stored = Run("GET", "k").Text!;
+        string? count = Run("PFCOUNT", "k").Text;
+        UInt128 fingerprint = EstimateCache.FingerprintOf(Encoding.Latin1.GetBytes(stored));
+        Assert.Equal(count, $"{_rig.Context.Estimates.Find(fingerprint)}");
+        Assert.Equal(stored, Run("GET", "k").Text);
+
+        // Only the cache can return this count.
+        _rig.Context.Estimates.Add(fingerprint, 1);
+        Assert.Equal("1", Run("PFCOUNT", "k").Text);
+        Assert.Equal("1", Run("PFADD", "k", "new").Text);
+        Assert.Equal(Run("PFCOUNT", "k", "k"), Run("PFCOUNT", "k"));
     }
 
     private Reply Run(params string[] command) => Reply.Parse(_rig.Run(command));
