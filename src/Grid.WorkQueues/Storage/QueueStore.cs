@@ -37,6 +37,9 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
     /// <summary>Exists while the queue is paused.</summary>
     public GridHash<string, string> Paused { get; } = keyspace.GetHash<string, string>($"{{{name}}}:paused");
 
+    /// <summary>Lets one idle worker of this object at a time wait for a job, so that a job does not wake all of them.</summary>
+    public SemaphoreSlim WatchTurn { get; } = new(1);
+
     public TypeGuard TypeGuard { get; } = Keyspace.Of(keyspace).Calls.Dispatcher.TypeGuard;
 
     public JobKeys Keys { get; } = new(keyspace, name, deduplicationPeriod);

@@ -37,6 +37,9 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
     private volatile bool _isPaused;
     private CancellationToken _interrupted;
 
+    /// <summary>Set by a watch that has ended. The loop completes it when it has tried to receive, which ends the watch's turn.</summary>
+    private TaskCompletionSource? _reaction;
+
     private QueueStore Store => context.Store;
 
     /// <summary>Runs until the lease is lost, or the worker has stopped and settled its jobs.</summary>
@@ -68,6 +71,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
     {
         while (!ended.IsCancellationRequested && !lease.Lost.IsCancellationRequested)
         {
+            TaskCompletionSource? reaction = Interlocked.Exchange(ref _reaction, null);
             try
             {
                 if (_isInDoubt)
@@ -80,7 +84,9 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
                     return;
                 }
 
-                if (!await TryExchangeAsync(stopping, ended).ConfigureAwait(false))
+                bool hasSent = await TryExchangeAsync(stopping, ended).ConfigureAwait(false);
+                reaction?.TrySetResult();
+                if (!hasSent)
                     await _wake.WaitAsync(lease.RenewedAt, context.RenewalInterval).ConfigureAwait(false);
             }
             catch (GridCommandException error) when (error.Code is "NOGROUP" or "LOADING")
@@ -91,6 +97,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
             catch (Exception error)
             {
                 _isInDoubt = true;
+                reaction?.TrySetResult();
                 if (!lease.Lost.IsCancellationRequested)
                     await context.BackOffAsync(error, ended).ConfigureAwait(false);
             }
@@ -290,16 +297,39 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         _isWatching = true;
         try
         {
-            StreamEntryId delivered = await QueueStore.ReadLastDeliveredAsync(Store.Jobs, _interrupted).ConfigureAwait(false);
-            await Store.Jobs.WaitAndReadAsync(delivered, WatchTimeout, count: 1, cancellationToken: _interrupted).ConfigureAwait(false);
+            await WatchInTurnAsync().ConfigureAwait(false);
         }
         catch (Exception error)
         {
             await context.BackOffAsync(error, _interrupted).ConfigureAwait(false);
+            EndWatch(reaction: null);
         }
+    }
 
+    /// <summary>Keeps the turn until the session has reacted. The next worker then finds only the jobs that this one has left.</summary>
+    private async Task WatchInTurnAsync()
+    {
+        await Store.WatchTurn.WaitAsync(_interrupted).ConfigureAwait(false);
+        try
+        {
+            StreamEntryId delivered = await QueueStore.ReadLastDeliveredAsync(Store.Jobs, _interrupted).ConfigureAwait(false);
+            await Store.Jobs.WaitAndReadAsync(delivered, WatchTimeout, count: 1, cancellationToken: _interrupted).ConfigureAwait(false);
+            TaskCompletionSource reaction = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            EndWatch(reaction);
+            await reaction.Task.WaitAsync(_interrupted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        finally
+        {
+            Store.WatchTurn.Release();
+        }
+    }
+
+    private void EndWatch(TaskCompletionSource? reaction)
+    {
         _isWatching = false;
         _mayHaveJobs = true;
+        if (reaction is not null)
+            Volatile.Write(ref _reaction, reaction);
         _wake.Set();
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Grid.Client;
+using Grid.Formats.Operations;
 using Grid.WorkQueues;
 using Grid.WorkQueues.Storage;
 using Microsoft.Extensions.DependencyInjection;
@@ -18,6 +19,46 @@ public sealed class WorkerTests : QueueTest
         await UntilStatusAsync(ready: 3, running: 2);
         (await NextAsync()).Outcome.SetResult();
         await UntilStatusAsync(ready: 2, running: 2);
+    }
+
+    [Fact]
+    public async Task A_job_wakes_only_one_of_many_idle_workers()
+    {
+        _ = StartWorker();
+        long withOne = await CountLookupsAsync();
+        for (int i = 1; i < 30; i++)
+            _ = StartWorker();
+        await CountLookupsAsync();
+        Assert.InRange(await CountLookupsAsync(), 1, 2 * withOne);
+
+        async Task<long> CountLookupsAsync()
+        {
+            IKeyspace keyspace = Store.GetKeyspace(Queue.Keyspace);
+            KeyspaceCounts before = await keyspace.GetStatisticsAsync(cancellationToken: Token);
+            for (int i = 0; i < 30; i++)
+            {
+                await EnqueueAsync("ada");
+                (await NextAsync()).Outcome.SetResult();
+            }
+
+            KeyspaceCounts after = await keyspace.GetStatisticsAsync(cancellationToken: Token);
+            return after.Hits + after.Misses - before.Hits - before.Misses;
+        }
+    }
+
+    [Fact]
+    public async Task Idle_workers_share_a_backlog_and_take_over_from_one_that_stops()
+    {
+        using CancellationTokenSource stopFirst = new();
+        Task first = Queue.RunWorkerAsync(static (_, _) => Task.CompletedTask, stoppingToken: stopFirst.Token);
+        await EnqueueAsync("for the first");
+        await UntilStatusAsync();
+        for (int i = 0; i < 5; i++)
+            _ = StartWorker(new() { MaxConcurrency = 1 });
+        await stopFirst.CancelAsync();
+        await Until.OverAsync("the first worker", first);
+        await Task.WhenAll(Enumerable.Range(0, 7).Select(i => EnqueueAsync($"{i}")));
+        await UntilStatusAsync(ready: 2, running: 5);
     }
 
     [Fact]
