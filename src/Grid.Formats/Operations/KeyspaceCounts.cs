@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 
@@ -35,14 +36,16 @@ public readonly record struct KeyspaceCounts(
     /// <summary>Appends the serialized statistics.</summary>
     public void Write(PooledBuffer buffer)
     {
-        buffer.WriteInt64(Entries);
-        buffer.WriteInt64(KeyBytes);
-        buffer.WriteInt64(ValueBytes);
-        buffer.WriteInt64(MemoryBytes);
-        buffer.WriteInt64(WithExpiry);
-        buffer.WriteInt64(Hits);
-        buffer.WriteInt64(Misses);
-        buffer.WriteInt64(Expired);
+        Write(buffer.GetSpan(Length));
+        buffer.Advance(Length);
+    }
+
+    /// <summary>Writes the serialized statistics to at least <see cref="Length"/> bytes.</summary>
+    internal void Write(Span<byte> packed)
+    {
+        ReadOnlySpan<long> numbers = [Entries, KeyBytes, ValueBytes, MemoryBytes, WithExpiry, Hits, Misses, Expired];
+        for (int i = 0; i < numbers.Length; i++)
+            BinaryPrimitives.WriteInt64LittleEndian(packed[(i * sizeof(long))..], numbers[i]);
     }
 
     /// <summary>Reads serialized statistics.</summary>

@@ -97,5 +97,11 @@ internal sealed class PortCounters(RespCommandTable commands)
 
     private long Sum(RespCommand command, int counter) => Sum(IndexOf(command, counter));
 
-    private long Sum(int index) => _stripes.Sum(stripe => Volatile.Read(ref stripe[index]));
+    private long Sum(int index)
+    {
+        long sum = 0;
+        foreach (long[] stripe in _stripes)
+            sum += Volatile.Read(ref stripe[index]);
+        return sum;
+    }
 }

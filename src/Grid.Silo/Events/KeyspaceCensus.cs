@@ -10,33 +10,33 @@ namespace Grid.Silo.Events;
 /// <summary>Collects keyspace statistics on one silo and merges them across silos.</summary>
 internal static class KeyspaceCensus
 {
+    private static readonly OperationKind[] Kinds = Enum.GetValues<OperationKind>();
+    private static readonly OperationStatus[] Statuses = Enum.GetValues<OperationStatus>();
+
     /// <summary>Returns the statistics of this silo's copies.</summary>
     public static List<KeyspaceReport> Of(CopyHost host, OperationMeter operations, string? name)
     {
-        Dictionary<string, KeyspaceReport> found = new(StringComparer.Ordinal);
+        Dictionary<string, Totals> found = new(StringComparer.Ordinal);
         foreach (HostedCopy hosted in host.All)
         {
             bool isPrimary = hosted.Primary is { IsDown: false };
-            (string Name, KeyspaceStatistics Statistics)[] there = hosted.Use(copy => hosted.IsFreed
-                ? []
-                : copy.Store.Keyspaces.Where(keyspace => name is null || keyspace.Name == name).Select(static keyspace => (keyspace.Name, keyspace.Statistics)).ToArray());
-            foreach ((string keyspace, KeyspaceStatistics statistics) in there)
+            using HostedCopy.Scope scope = hosted.Enter();
+            if (hosted.IsFreed)
+                continue;
+            foreach (Keyspace keyspace in scope.Copy.Store.Keyspaces)
             {
-                KeyspaceReport report = found.GetValueOrDefault(keyspace) ?? new KeyspaceReport { Name = keyspace };
-                found[keyspace] = !isPrimary
-                    ? report with { ReplicaMemoryBytes = report.ReplicaMemoryBytes + statistics.MemoryBytes }
-                    : report with
-                    {
-                        Entries = report.Entries + statistics.Entries,
-                        WithExpiry = report.WithExpiry + statistics.EntriesWithExpiry,
-                        DataBytes = report.DataBytes + statistics.KeyBytes + statistics.ValueBytes,
-                        MemoryBytes = report.MemoryBytes + statistics.MemoryBytes,
-                        Shares = name is null ? [] : [.. report.Shares, new KeyspaceShare(hosted.Shard, host.Silo, statistics.Entries, statistics.MemoryBytes)],
-                    };
+                if (name is not null && keyspace.Name != name)
+                    continue;
+                if (!found.TryGetValue(keyspace.Name, out Totals? totals))
+                    found[keyspace.Name] = totals = new Totals();
+                KeyspaceStatistics statistics = keyspace.Statistics;
+                totals.Add(statistics, isPrimary);
+                if (isPrimary && name is not null)
+                    totals.Shares.Add(new KeyspaceShare(hosted.Shard, host.Silo, statistics.Entries, statistics.MemoryBytes));
             }
         }
 
-        return [.. found.Values.Select(report => WithOperations(report, operations.ReadTally(report.Name)))];
+        return [.. found.Select(keyspace => WithOperations(keyspace.Value.ToReport(keyspace.Key), operations.ReadTally(keyspace.Key)))];
     }
 
     /// <summary>Merges the reports of all silos by keyspace name.</summary>
@@ -70,11 +70,17 @@ internal static class KeyspaceCensus
         long reads = 0;
         long all = 0;
         long failed = 0;
-        foreach (OperationKind kind in Enum.GetValues<OperationKind>())
+        foreach (OperationKind kind in Kinds)
         {
-            long ofKind = Enum.GetValues<OperationStatus>().Sum(status => tally.Of(kind, status));
+            long ofKind = 0;
+            foreach (OperationStatus status in Statuses)
+            {
+                long count = tally.Of(kind, status);
+                ofKind += count;
+                failed += status > OperationStatus.ConditionFailed ? count : 0;
+            }
+
             all += ofKind;
-            failed += Enum.GetValues<OperationStatus>().Where(static status => status > OperationStatus.ConditionFailed).Sum(status => tally.Of(kind, status));
             if (kind is OperationKind.Get or OperationKind.Peek or OperationKind.Scan or OperationKind.Statistics or OperationKind.ReadCommand)
                 reads += ofKind;
         }
@@ -88,6 +94,43 @@ internal static class KeyspaceCensus
             Expired = tally.Expired,
             Evicted = tally.Evicted,
             Failed = failed,
+        };
+    }
+
+    /// <summary>Adds up the copies of one keyspace.</summary>
+    private sealed class Totals
+    {
+        private long _entries;
+        private long _withExpiry;
+        private long _dataBytes;
+        private long _memoryBytes;
+        private long _replicaMemoryBytes;
+
+        public List<KeyspaceShare> Shares { get; } = [];
+
+        public void Add(in KeyspaceStatistics statistics, bool isPrimary)
+        {
+            if (!isPrimary)
+            {
+                _replicaMemoryBytes += statistics.MemoryBytes;
+                return;
+            }
+
+            _entries += statistics.Entries;
+            _withExpiry += statistics.EntriesWithExpiry;
+            _dataBytes += statistics.KeyBytes + statistics.ValueBytes;
+            _memoryBytes += statistics.MemoryBytes;
+        }
+
+        public KeyspaceReport ToReport(string name) => new()
+        {
+            Name = name,
+            Entries = _entries,
+            WithExpiry = _withExpiry,
+            DataBytes = _dataBytes,
+            MemoryBytes = _memoryBytes,
+            ReplicaMemoryBytes = _replicaMemoryBytes,
+            Shares = [.. Shares],
         };
     }
 }

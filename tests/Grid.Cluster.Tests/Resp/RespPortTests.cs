@@ -1,8 +1,13 @@
 using System.Text;
 using Grid.Client;
+using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
+using Grid.Node.Copies;
+using Grid.Node.Telemetry;
+using Grid.Silo.Events;
 using Grid.Testing;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
 
@@ -38,6 +43,26 @@ public sealed class RespPortTests(RespSilo silo) : IClassFixture<RespSilo>
         Assert.Contains("db1:keys=3,expires=0", await client.CallAsync("EVAL \"return redis.call('info')\" 1 hello"), StringComparison.Ordinal);
         Assert.Equal(["hello", "list", "native"], (await client.CallAsync("KEYS *")).Split(' ').Order());
         Assert.Equal("OK;0;nil;0", await client.CallAsync("FLUSHDB", "DBSIZE", "GET hello", "WAIT 1 1"));
+    }
+
+    [Fact]
+    public async Task The_census_for_INFO_allocates_little_for_each_shard()
+    {
+        IKeyspace<string, string> keyspace = EmbeddedHost.GridOf(silo.Host).GetKeyspace<string, string>("census");
+        KeyValuePair<string, string>[] entries = [.. Enumerable.Range(0, 100).Select(static i => KeyValuePair.Create($"{i}", "v"))];
+        await keyspace.SetManyAsync(entries, cancellationToken: Token);
+        CopyHost copies = silo.Host.Services.GetRequiredService<CopyHost>();
+        OperationMeter operations = silo.Host.Services.GetRequiredService<OperationMeter>();
+        long least = long.MaxValue;
+        for (int i = 0; i < 5; i++)
+        {
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            List<KeyspaceReport> reports = KeyspaceCensus.Of(copies, operations, "census");
+            least = Math.Min(least, GC.GetAllocatedBytesForCurrentThread() - before);
+            Assert.Equal((100, 8), (reports[0].Entries, reports[0].Shares.Count));
+        }
+
+        Assert.InRange(least, 0, 4000);
     }
 
     [Fact]

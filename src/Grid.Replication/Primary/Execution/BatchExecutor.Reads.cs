@@ -111,7 +111,7 @@ internal sealed partial class BatchExecutor
         // A change of the routing needs an empty keyspace, and one with unsaved deletes is not.
         if (backing is not null && _term.Routing().IsFrozen(backing.Name))
             statistics = statistics with { Entries = Math.Max(statistics.Entries, backing.Unsaved.Count) };
-        PooledBuffer packed = PooledBuffer.Rent(KeyspaceCounts.Length);
+        Span<byte> packed = stackalloc byte[KeyspaceCounts.Length];
         new KeyspaceCounts(
             statistics.Entries,
             statistics.KeyBytes,
@@ -121,8 +121,7 @@ internal sealed partial class BatchExecutor
             statistics.Hits,
             statistics.Misses,
             statistics.Expired).Write(packed);
-        new OperationResult { HasValue = true, Value = packed.Span }.Write(run.Reply);
-        packed.Release();
+        new OperationResult { HasValue = true, Value = packed }.Write(run.Reply);
     }
 
     private sealed class ScanSink(ScanPageWriter page, byte[] prefix, Instant now) : IEntrySink
