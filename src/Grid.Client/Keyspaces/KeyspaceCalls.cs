@@ -21,6 +21,7 @@ internal sealed class KeyspaceCalls
         Name = name;
         DropsUnknownMembers = options?.DropUnknownMembers ?? false;
         Near = nearCache is null ? null : new NearKeyspace(nearCache, name);
+        Cached = new CachedReads(Near, dispatcher.LeasedCache as LeasedCache, name);
         GridClientOptions client = dispatcher.Options;
         _defaults = new CallSettings(
             Checks.Durability(options?.Durability ?? client.Durability, nameof(KeyspaceOptions.Durability)),
@@ -46,18 +47,19 @@ internal sealed class KeyspaceCalls
     /// <summary>The keyspace's part of the near cache, or null if the client has none.</summary>
     public NearKeyspace? Near { get; }
 
-    /// <summary>Returns the maximum staleness of a read that may use the near cache, or 0 if it may not.</summary>
-    public int NearStalenessMs(in CallOptions options)
+    public CachedReads Cached { get; }
+
+    /// <summary>Returns whether a cache may have the result of a read, and the staleness that the read accepts.</summary>
+    public bool MayBeCached(in CallOptions options, out int stalenessMs)
     {
-        if (Near is null || (options.ReadMode ?? _defaults.ReadMode) != ReadMode.Local)
-            return 0;
-        CallSettings settings = Settings(options);
-        return MayReadLocally(settings) ? settings.MaxStalenessMs : 0;
+        bool mayBeCached = (Near is not null && (options.ReadMode ?? _defaults.ReadMode) == ReadMode.Local) || Cached.IsLeased;
+        stalenessMs = mayBeCached ? StalenessOf(Settings(options)) : 0;
+        return mayBeCached;
     }
 
-    /// <summary>Returns whether a read may be local. It must not miss the writes of a held lock's previous holder.</summary>
-    public bool MayReadLocally(in CallSettings settings) =>
-        settings.ReadMode == ReadMode.Local && !Dispatcher.HeldLocks.HasAcquiredWithin(settings.MaxStalenessMs);
+    /// <summary>Returns the staleness that a read accepts, or 0. It must not miss the writes of a held lock's previous holder.</summary>
+    public int StalenessOf(in CallSettings settings) =>
+        settings.ReadMode == ReadMode.Local && !Dispatcher.HeldLocks.HasAcquiredWithin(settings.MaxStalenessMs) ? settings.MaxStalenessMs : 0;
 
     /// <summary>Validates a call's options and applies the defaults.</summary>
     public CallSettings Settings(in CallOptions options)
@@ -71,17 +73,18 @@ internal sealed class KeyspaceCalls
             options.MaxStaleness is { } bound ? Checks.MaxStaleness(bound, nameof(CallOptions.MaxStaleness)) : _defaults.MaxStalenessMs);
     }
 
-    /// <summary>Starts a get or peek, in this process if the read mode allows it.</summary>
+    /// <summary>Starts a get or peek, in this process if the read mode or a lease allows it.</summary>
     public ValueTask<T> Read<T>(
         OperationKind kind, ReadOnlySpan<byte> key, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token)
     {
         CallSettings settings = Settings(options);
-        if (MayReadLocally(settings) && !token.IsCancellationRequested)
+        int stalenessMs = StalenessOf(settings);
+        if ((stalenessMs > 0 || Cached.IsLeased) && !token.IsCancellationRequested)
         {
             Checks.Key(key);
             try
             {
-                if (TryReadLocally(kind, key, settings, reader, state, out T result))
+                if (TryReadLocally(kind, key, settings, stalenessMs, reader, state, out T result))
                     return new(result);
             }
             catch (GridException unreadable)
@@ -89,23 +92,22 @@ internal sealed class KeyspaceCalls
                 return ValueTask.FromException<T>(unreadable);
             }
 
-            reader = Near?.BeginFill(kind, key, settings.MaxStalenessMs, reader) ?? reader;
+            if (stalenessMs > 0 && Near is not null)
+                reader = Near.BeginFill(kind, key, stalenessMs, reader);
         }
 
         Operation data = new() { Kind = kind };
         return Call(key, ref data, reader, state, options, token);
     }
 
-    /// <summary>Reads from the silo's copies or the near cache. Returns false if the caller must use the primary.</summary>
+    /// <summary>Reads from a cache, or with some staleness from the silo's copies. Returns false if the caller must start a call.</summary>
     /// <exception cref="GridSerializationException">The value cannot be deserialized.</exception>
     public bool TryReadLocally<T>(
-        OperationKind kind, ReadOnlySpan<byte> key, in CallSettings settings, ResultReader<T> reader, object? state, out T result)
-    {
-        if (Dispatcher.LocalCopies is { } copies)
-            return LocalRead.TryRead(Dispatcher.Calls, copies, Name, kind, key, settings, reader, state, out result);
-        result = default!;
-        return Near is not null && Near.TryRead(kind, key, settings.MaxStalenessMs, reader, state, out result);
-    }
+        OperationKind kind, ReadOnlySpan<byte> key, in CallSettings settings, int stalenessMs, ResultReader<T> reader, object? state,
+        out T result) =>
+        (stalenessMs > 0 && Dispatcher.LocalCopies is { } copies
+            && LocalRead.TryRead(Dispatcher.Calls, copies, Name, kind, key, settings, reader, state, out result))
+        || Cached.TryRead(kind, key, stalenessMs, reader, state, out result);
 
     public ValueTask<SetResult> Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, in SetOptions set, in CallOptions options, CancellationToken token)
     {
@@ -240,8 +242,9 @@ internal sealed class KeyspaceCalls
         ManyCall<T> call = new(kind, reader, unreadable, SettingsForMany(kind, keys.Length, options), token);
         foreach (ReadOnlyMemory<byte> key in keys)
             Checks.Key(key.Span);
-        bool local = MayReadLocally(call.Settings) && kind is (OperationKind.Get or OperationKind.Peek) && !token.IsCancellationRequested;
-        return local ? LocalMany.Read(this, keys, call) : ManyAtPrimaries(keys, call);
+        int stalenessMs = StalenessOf(call.Settings);
+        bool local = kind is OperationKind.Get or OperationKind.Peek && (stalenessMs > 0 || Cached.IsLeased) && !token.IsCancellationRequested;
+        return local ? LocalMany.Read(this, keys, call, stalenessMs) : ManyAtPrimaries(keys, call);
     }
 
     /// <summary>Sends a multi-key call to the primaries. The keys must already be validated.</summary>

@@ -2,14 +2,15 @@ using Grid.Client.Operations;
 
 namespace Grid.Client.Keyspaces;
 
-/// <summary>Serves a multi-key read from the local copies or the near cache where possible, and from the primaries otherwise.</summary>
+/// <summary>Serves a multi-key read from the local copies or a cache where possible, and from the primaries otherwise.</summary>
 internal static class LocalMany
 {
     /// <summary>Reads each key.</summary>
     /// <param name="calls">The keyspace.</param>
     /// <param name="keys">The validated keys.</param>
     /// <param name="call">A get or peek. Its token cancels the requests to the primaries.</param>
-    public static ValueTask<T[]> Read<T>(KeyspaceCalls calls, ReadOnlySpan<ReadOnlyMemory<byte>> keys, in ManyCall<T> call)
+    /// <param name="stalenessMs">The maximum staleness, or 0 for linearizable reads.</param>
+    public static ValueTask<T[]> Read<T>(KeyspaceCalls calls, ReadOnlySpan<ReadOnlyMemory<byte>> keys, in ManyCall<T> call, int stalenessMs)
     {
         T[] results = new T[keys.Length];
         List<int>? missing = null;
@@ -18,7 +19,7 @@ internal static class LocalMany
         {
             try
             {
-                if (!calls.TryReadLocally(call.Kind, keys[i].Span, call.Settings, call.Reader, null, out results[i]))
+                if (!calls.TryReadLocally(call.Kind, keys[i].Span, call.Settings, stalenessMs, call.Reader, null, out results[i]))
                     (missing ??= []).Add(i);
             }
             catch (GridSerializationException bad) when (call.Unreadable is not null)
@@ -38,7 +39,7 @@ internal static class LocalMany
         ReadOnlyMemory<byte>[] rest = new ReadOnlyMemory<byte>[missing.Count];
         for (int i = 0; i < rest.Length; i++)
             rest[i] = keys[missing[i]];
-        ManyCall<T> remote = call with { Observer = calls.Near?.BeginFill(call.Kind, rest, call.Settings.MaxStalenessMs) };
+        ManyCall<T> remote = call with { Observer = stalenessMs > 0 ? calls.Near?.BeginFill(call.Kind, rest, stalenessMs) : null };
         return FillAsync(calls, results, missing, calls.ManyAtPrimaries(rest, remote), failures);
     }
 

@@ -46,7 +46,7 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
 
     public ValueTask<GridValue<TValue>> GetAsync(TKey key, CallOptions options, CancellationToken cancellationToken)
     {
-        if (_sharesValues && _calls.NearStalenessMs(options) is > 0 and var stalenessMs && !cancellationToken.IsCancellationRequested
+        if (_sharesValues && _calls.MayBeCached(options, out int stalenessMs) && !cancellationToken.IsCancellationRequested
             && TryGetShared(key, stalenessMs, out object? shared))
         {
             return new(shared is null ? default : new GridValue<TValue>(true, (TValue)shared));
@@ -193,13 +193,13 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     public ValueTask<KeyspaceCounts> GetStatisticsAsync(CallOptions options, CancellationToken cancellationToken) =>
         Bytes.GetStatisticsAsync(options, cancellationToken);
 
-    /// <summary>The shortest path to the near cache, for short keys with a built-in encoding.</summary>
+    /// <summary>The shortest path to a cached value, for short keys with a built-in encoding.</summary>
     private bool TryGetShared(TKey key, int stalenessMs, out object? shared)
     {
         ShortKey bytes = default;
         int length = _keys.TryFormat(key, bytes);
         shared = null;
-        return length > 0 && _calls.Near!.TryGetShared(bytes[..length], stalenessMs, _values, out shared);
+        return length > 0 && _calls.Cached.TryGetShared(bytes[..length], stalenessMs, _values, out shared);
     }
 
     private TValue ReadValue(PendingOperation operation, in OperationResult result) =>

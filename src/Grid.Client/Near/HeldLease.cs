@@ -49,7 +49,7 @@ internal sealed class HeldLease(NearStore store, int shard)
         foreach (LeasedKeyspace keyspace in covered)
         {
             keyspaces[keyspace.Index] = _terms?.Find(keyspace)
-                ?? new NearShard(new NearName(keyspace.Name, CacheLease.SeedOf(keyspace.Name, grant.Seed)), shard) { IsLeased = true };
+                ?? new NearShard(new NearName(keyspace.Name, CacheLease.SeedOf(keyspace.Name, grant.Seed)), shard) { Leased = keyspace };
         }
 
         foreach (NearShard uncovered in before.OfType<NearShard>().Except(keyspaces.OfType<NearShard>()))

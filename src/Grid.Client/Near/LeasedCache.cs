@@ -1,13 +1,14 @@
 using System.Collections.Concurrent;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
+using Grid.Client.Routing;
 using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Near;
 
 /// <summary>Answers linearizable reads from the near cache, for the keyspaces whose primaries grant leases. Thread-safe.</summary>
-/// <remarks>See src/docs/internals/leased-cache.md. It does nothing until a primary has offered a keyspace.</remarks>
+/// <remarks>See src/docs/internals/near-cache.md. It does nothing until a primary has offered a keyspace.</remarks>
 internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore store, NearClock clock) : ILeasedCache
 {
     private const int NotLeasedPauseMs = 2000;
@@ -67,31 +68,46 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
         known?.Offer(clock.NowMs);
     }
 
-    public bool TryRead(ShardSet shards, int shard, PendingOperation operation, int index, in Operation data, out bool isLast)
+    /// <summary>Returns a keyspace that a primary has offered, or null.</summary>
+    public LeasedKeyspace? FindKeyspace(string name) => _keyspaces.TryGetValue(name, out LeasedKeyspace? keyspace) ? keyspace : null;
+
+    /// <summary>Returns the entry that answers a linearizable get or peek, or null. It does not count the read.</summary>
+    public NearEntry? Find(LeasedKeyspace keyspace, OperationKind kind, ReadOnlySpan<byte> key)
     {
-        isLast = false;
-        if (!_keyspaces.TryGetValue(operation.Keyspace, out LeasedKeyspace? keyspace) || _renewals is not { } all || all.Shards != shards)
-            return false;
+        if (!dispatcher.TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing) || _renewals is not { } all || all.Shards != shards)
+            return null;
+        int shard = routing.ShardOf(keyspace.Name, key, shards.Count);
         LeaseRenewal renewal = all.ByShard[shard];
+        if (renewal.Terms is null || dispatcher.IsClosed)
+            return null;
+
+        // Rule C8. An earlier write removes the entry before it ends, so look for calls first.
+        dispatcher.Order.NoteRead(keyspace.Name);
+        ShardSession session = shards.SessionOf(keyspace.Name);
+        if (session.FindEarlier(shard, keyspace.Name, key) == EarlierCalls.Any)
+            return null;
         long nowMs = clock.NowMs;
-        if (Find(renewal, keyspace, data, nowMs) is not { } entry)
-            return false;
+        if (FindUnderLease(renewal, keyspace, kind, key, nowMs) is not { } entry)
+            return null;
 
         // A fill can have joined the entry since this read was checked, and would then return its value too. None joins once it is filled.
-        if (!entry.HasAnswered && !(shards.SessionOf(keyspace.Name).FindEarlier(shard, keyspace.Name, data.Key) != EarlierCalls.Any
-            && Find(renewal, keyspace, data, clock.NowMs) == entry && store.TryMarkAnswered(entry)))
+        if (!entry.HasAnswered && !(session.FindEarlier(shard, keyspace.Name, key) != EarlierCalls.Any
+            && FindUnderLease(renewal, keyspace, kind, key, clock.NowMs) == entry && store.TryMarkAnswered(entry)))
         {
-            return false;
+            return null;
         }
 
         renewal.NoteRead(nowMs);
         int seconds = (int)(nowMs / 1000);
-        if (entry.IsFound && seconds - entry.ReportedAtSeconds >= ReportUseEverySeconds && renewal.TryNoteUse(data.Key))
+        if (entry.IsFound && seconds - entry.ReportedAtSeconds >= ReportUseEverySeconds && renewal.TryNoteUse(key))
             entry.ReportedAtSeconds = seconds;
+        return entry;
+    }
+
+    public void CountHit(LeasedKeyspace keyspace)
+    {
         keyspace.CountHit();
         dispatcher.Meter.Reads.CountLeased(LeasedOutcome.Hit);
-        isLast = operation.Accept(index, shard, entry.ToResult(data.Kind));
-        return true;
     }
 
     public PendingOperation? BeginFill(ShardSet shards, int shard, PendingOperation operation, int index, in Operation data)
@@ -175,9 +191,9 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
         await returned.WaitAsync(MaxReturnWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private NearEntry? Find(LeaseRenewal renewal, LeasedKeyspace keyspace, in Operation read, long nowMs) =>
+    private NearEntry? FindUnderLease(LeaseRenewal renewal, LeasedKeyspace keyspace, OperationKind kind, ReadOnlySpan<byte> key, long nowMs) =>
         renewal.Terms is { } terms && nowMs < terms.UntilMs && terms.Find(keyspace) is { } entries
-            ? store.FindLeased(entries, read.Key, read.Kind, nowMs + terms.ClockOffsetMs)
+            ? store.FindLeased(entries, key, kind, nowMs + terms.ClockOffsetMs)
             : null;
 
     private static Task ReturnAllAsync(Renewals? renewals) =>

@@ -1,12 +1,18 @@
+using Grid.Client.Telemetry;
+
 namespace Grid.Client.Near;
 
-/// <summary>A keyspace for which a primary has offered leases, with its reads since they were last reported. Thread-safe.</summary>
+/// <summary>A keyspace for which a primary has offered leases, with the counts of its reads. Thread-safe.</summary>
 /// <param name="name">The keyspace.</param>
 /// <param name="index">Its position in <see cref="LeaseTerms.Keyspaces"/>.</param>
 internal sealed class LeasedKeyspace(string name, int index)
 {
-    private long _hits;
-    private long _misses;
+    private const int HitCounter = 0;
+    private const int MissCounter = 1;
+
+    private readonly Lock _lock = new();
+    private readonly StripedCounters _reads = new();
+    private (long Hits, long Misses) _reported;
     private long _pausedUntilMs = long.MinValue;
     private volatile bool _isOffered;
 
@@ -16,6 +22,8 @@ internal sealed class LeasedKeyspace(string name, int index)
 
     /// <summary>Whether the client asks for leases on the keyspace.</summary>
     public bool IsOffered => _isOffered;
+
+    public long Hits => _reads.Sum(HitCounter);
 
     public void Offer(long nowMs)
     {
@@ -30,9 +38,18 @@ internal sealed class LeasedKeyspace(string name, int index)
         _isOffered = false;
     }
 
-    public void CountHit() => Interlocked.Increment(ref _hits);
+    public void CountHit() => _reads.Increment(HitCounter);
 
-    public void CountMiss() => Interlocked.Increment(ref _misses);
+    public void CountMiss() => _reads.Increment(MissCounter);
 
-    public (long Hits, long Misses) TakeReads() => (Interlocked.Exchange(ref _hits, 0), Interlocked.Exchange(ref _misses, 0));
+    /// <summary>Returns the reads since the previous call.</summary>
+    public (long Hits, long Misses) TakeReads()
+    {
+        lock (_lock)
+        {
+            (long hits, long misses) = _reported;
+            _reported = (Hits, _reads.Sum(MissCounter));
+            return (_reported.Hits - hits, _reported.Misses - misses);
+        }
+    }
 }

@@ -10,35 +10,8 @@ internal sealed class NearKeyspace(NearCache cache, string keyspace)
 
     public NearCache Cache => cache;
 
-    /// <summary>Answers a get or peek. Returns false if the caller must use the primary.</summary>
-    /// <exception cref="GridSerializationException">The value cannot be deserialized.</exception>
-    public bool TryRead<T>(OperationKind kind, ReadOnlySpan<byte> key, int stalenessMs, ResultReader<T> reader, object? state, out T result)
-    {
-        if (cache.Find(_name, key, kind, stalenessMs) is not { } entry)
-        {
-            result = default!;
-            return false;
-        }
-
-        cache.CountHit();
-        result = NearRead.Convert(cache.Store, entry, kind, reader, state);
-        return true;
-    }
-
-    /// <summary>Answers a get without decoding anything. Returns false if the caller must use <see cref="TryRead"/>.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="stalenessMs">The maximum staleness.</param>
-    /// <param name="form">The encoding of the value.</param>
-    /// <param name="value">The object from <see cref="NearRead.ReadShared"/>, or null if the key does not exist.</param>
-    public bool TryGetShared(ReadOnlySpan<byte> key, int stalenessMs, object form, out object? value)
-    {
-        NearEntry? entry = cache.Find(_name, key, OperationKind.Get, stalenessMs);
-        value = entry?.DecodedBy(form);
-        if (value is null && entry is not { IsFound: false })
-            return false;
-        cache.CountHit();
-        return true;
-    }
+    /// <inheritdoc cref="NearCache.Find"/>
+    public NearEntry? Find(OperationKind kind, ReadOnlySpan<byte> key, int stalenessMs) => cache.Find(_name, key, kind, stalenessMs);
 
     /// <summary>Returns the reader for a read that the caller is about to send. It also caches the result.</summary>
     public ResultReader<T> BeginFill<T>(OperationKind kind, ReadOnlySpan<byte> key, int stalenessMs, ResultReader<T> reader) =>

@@ -43,8 +43,8 @@ internal sealed class NearShard(NearName keyspace, int number)
 
     public bool IsClosed { get; set; }
 
-    /// <summary>Whether a lease keeps the entries current, in place of a position and a proof.</summary>
-    public bool IsLeased { get; init; }
+    /// <summary>The keyspace if a lease keeps the entries current, or null if a position and a proof do.</summary>
+    public LeasedKeyspace? Leased { get; init; }
 
     /// <summary>Returns whether the entries reflect every write that was acknowledged more than a duration ago.</summary>
     public bool IsFresh(int stalenessMs, long nowMs) => nowMs - Volatile.Read(ref _provenAtMs) + ClockErrorMs <= stalenessMs;

@@ -73,7 +73,7 @@ internal sealed partial class NearStore
             _table.FindAll(slot, CacheLease.Slots, _found);
             foreach (NearEntry entry in _found)
             {
-                if (!entry.Shard.IsLeased || entry.Shard.Number != shard)
+                if (entry.Shard.Leased is null || entry.Shard.Number != shard)
                     continue;
                 Remove(entry);
                 _invalidated++;

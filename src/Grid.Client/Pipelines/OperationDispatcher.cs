@@ -163,7 +163,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>Starts an operation on the key in <paramref name="data"/>.</summary>
     public void Start(PendingOperation operation, in Operation data)
     {
-        if (ReadsLocally && LeasedReads.Allows(operation, data) && TryReadLocally(operation, data))
+        if (Router.HasLocalShards && LeasedReads.Allows(operation, data) && TryReadLocally(operation, data))
             return;
         if (Outages.TryReject(operation, data.Key))
             return;
@@ -254,7 +254,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         await Detours.CloseAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Completes a read on the calling thread if this process can answer it; see <see cref="ShardSet.TryReadLocally"/>.</summary>
+    /// <summary>Completes a read on the calling thread if a local copy can answer it; see <see cref="ShardSet.TryReadLocally"/>.</summary>
     private bool TryReadLocally(PendingOperation operation, in Operation data)
     {
         if (!TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing) || IsClosed)

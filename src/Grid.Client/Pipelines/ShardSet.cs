@@ -93,7 +93,7 @@ internal sealed class ShardSet
         }
 
         Operation data = keys.Template;
-        bool readsLocally = _dispatcher.ReadsLocally && LeasedReads.Allows(operation, data), isLast = false;
+        bool readsLocally = _dispatcher.Router.HasLocalShards && LeasedReads.Allows(operation, data), isLast = false;
         (int Operations, long Bytes) answered = default;
         for (int i = 0; i < keys.Count; i++)
         {
@@ -111,28 +111,20 @@ internal sealed class ShardSet
             CompletionRun.CompleteStarting(_dispatcher.Work, operation);
     }
 
-    /// <summary>Reads a key from a copy in this process, or else from the leased cache, unless that would overtake an earlier call.</summary>
+    /// <summary>Reads a key from a copy in this process, unless that would overtake an earlier call.</summary>
     public bool TryReadLocally(KeyspaceRouting routing, PendingOperation operation, int index, in Operation data, out bool isLast)
     {
         int shard = routing.ShardOf(operation.Keyspace, data.Key, Count);
-        ILocalShards? local = _dispatcher.Router.LocalShards;
+        ILocalShards local = _dispatcher.Router.LocalShards!;
         ShardSession session = SessionOf(operation.Keyspace);
         EarlierCalls earlier = session.FindEarlier(shard, operation.Keyspace, data.Key);
         isLast = false;
-        ReadDecline decline = local is null ? ReadDecline.NoCopy
-            : earlier == EarlierCalls.None ? LeasedReads.Read(local, shard, routing.Version, operation, index, data, out isLast)
+        ReadDecline decline = earlier == EarlierCalls.None
+            ? LeasedReads.Read(local, shard, routing.Version, operation, index, data, out isLast)
             : local.Bypass(shard);
-        if (decline == ReadDecline.None)
-            return true;
-        if (earlier != EarlierCalls.Any && _dispatcher.LeasedCache is { IsInUse: true } cache && LeasedReads.AllowsCache(operation)
-            && cache.TryRead(this, shard, operation, index, data, out isLast))
-        {
-            return true;
-        }
-
-        if (local?.Contains(shard) is false)
+        if (decline != ReadDecline.None && !local.Contains(shard))
             _dispatcher.Meter.Reads.CountRemote(decline);
-        return false;
+        return decline == ReadDecline.None;
     }
 
     public void Tick(long now)

@@ -35,6 +35,13 @@ internal sealed class StartOrder
             _keyspace = call.Keyspace;
     }
 
+    /// <summary>Has the effect of <see cref="Stamp"/> for a read of one key that needs no position.</summary>
+    public void NoteRead(string keyspace)
+    {
+        if (_keyspace is { } latest && latest != keyspace)
+            Raise(ref _otherKeyspaceAfter, Volatile.Read(ref _position));
+    }
+
     /// <summary>Returns the number of clears, of any keyspace, that were started after a call.</summary>
     public int ClearsAfter(PendingOperation call) => unchecked((ushort)(Volatile.Read(ref _position) - call.Position));
 

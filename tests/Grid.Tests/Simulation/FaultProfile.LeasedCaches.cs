@@ -52,7 +52,8 @@ internal static partial class FaultProfile
             CallDelayUsMax = 3000,
             HolderFaultMs = 0,
         }),
-        (["HitsPastOwnWrite", "SettlesPendingKeys"], plan => HolderFaults(plan) with { OwnKeys = 1, Readers = 0, HolderFaultMs = 0 }),
+        (["HitsPastOwnWrite", "HitsWithoutOrder", "SettlesPendingKeys"],
+            plan => HolderFaults(plan) with { OwnKeys = 1, Readers = 0, HolderFaultMs = 0 }),
     ];
 
     /// <summary>Returns the name of a profile with holders.</summary>

@@ -11,14 +11,14 @@ internal sealed partial class Oracle
     /// <summary>With more holders, each step checks only this many of them.</summary>
     private const int HoldersPerStep = 6;
 
-    private IEnumerable<(SimClient Client, NearEntry Entry, string Keyspace, string Key)> CachedEntries()
+    private IEnumerable<(string Holder, NearEntry Entry, string Keyspace, string Key)> CachedEntries()
     {
-        int count = Math.Min(world.Clients.Count, HoldersPerStep);
+        int count = Math.Min(world.Holders.Count, HoldersPerStep);
         for (int i = 0; i < count; i++)
         {
-            SimClient client = world.Clients[(int)((world.Steps + i) % world.Clients.Count)];
-            foreach (NearEntry entry in client.Holder!.Answerable(shard))
-                yield return (client, entry, entry.Shard.Keyspace.Name, Encoding.UTF8.GetString(entry.Key));
+            SimHolder holder = world.Holders[(int)((world.Steps + i) % world.Holders.Count)];
+            foreach (NearEntry entry in holder.Answerable(shard))
+                yield return (holder.Cache.HolderName, entry, entry.Shard.Keyspace.Name, Encoding.UTF8.GetString(entry.Key));
         }
     }
 
@@ -28,16 +28,16 @@ internal sealed partial class Oracle
             return;
         long committed = _committed.Offset;
         long visible = Math.Max(committed, term.Readers.Visible);
-        foreach ((SimClient client, NearEntry entry, string keyspace, string key) in CachedEntries())
+        foreach ((string holder, NearEntry entry, string keyspace, string key) in CachedEntries())
         {
             Require(
                 term.Times.Was(keyspace, key, visible, visible, state => state.Version == entry.Version),
-                $"C3: client {client.Id} answers {keyspace}/{key} with version {entry.Version:x}, which is outdated at {visible}");
+                $"C3: {holder} answers {keyspace}/{key} with version {entry.Version:x}, which is outdated at {visible}");
 
             // An abort in the uncommitted tail has released its keys already.
             Require(
                 committed < term.End || !term.Model.Transactions.WrittenKeysBetween(committed, committed).Contains((keyspace, key)),
-                $"C5: client {client.Id} answers {keyspace}/{key}, which a prepared transaction writes");
+                $"C5: {holder} answers {keyspace}/{key}, which a prepared transaction writes");
 
             // A holder learns of a jump of its primary's clock with the next lease. A real silo's expiry clock slews instead.
             SimSilo primary = term.Readers.Primary;
@@ -45,7 +45,7 @@ internal sealed partial class Oracle
             Require(
                 hasJumped || !primary.Up || entry.ExpiryUnixMs == 0 || entry.ExpiryUnixMs > world.Now(primary).UnixMs
                     || _terms.Keys.Max() > term.Epoch,
-                $"C2: client {client.Id} answers {keyspace}/{key}, which has expired on its primary's clock");
+                $"C2: {holder} answers {keyspace}/{key}, which has expired on its primary's clock");
         }
     }
 
@@ -61,7 +61,7 @@ internal sealed partial class Oracle
             changed.Add((term.Model.Names.GetValueOrDefault(change.Keyspace), Encoding.UTF8.GetString(change.Key)));
         }
 
-        foreach ((SimClient client, _, string keyspace, string key) in CachedEntries())
-            Require(!changed.Contains((keyspace, key)), $"C6: client {client.Id} answers {keyspace}/{key} while a write of it is validated");
+        foreach ((string holder, _, string keyspace, string key) in CachedEntries())
+            Require(!changed.Contains((keyspace, key)), $"C6: {holder} answers {keyspace}/{key} while a write of it is validated");
     }
 }

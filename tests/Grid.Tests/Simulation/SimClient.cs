@@ -48,8 +48,7 @@ internal sealed class SimClient : IClusterInfoSource
         SimScheduler scheduler = new(world, home);
         SimRoutes routes = new(world, home, path, scheduler);
         _dispatcher = new OperationDispatcher(DrawOptions(), routes.Router, this, scheduler, scheduler, new Random(Random.Below(int.MaxValue)));
-        Holder = world.Plan.Primary.LeasedCaches is null ? null : new SimHolder(world, this, _dispatcher);
-        _dispatcher.LeasedCache = Holder;
+        Holder = world.Plan.Primary.LeasedCaches is null ? null : new SimHolder(world, Id, home, _dispatcher);
         Grid = new GridClient(_dispatcher, new NoSerializer());
         _sharedKeys = new SharedKeysWorkload(world, this);
         _ownKeys = new OwnKeysWorkload(world, this);
@@ -115,6 +114,7 @@ internal sealed class SimClient : IClusterInfoSource
         if (task.IsCompleted)
         {
             _world.Count("CompletedSynchronously");
+            Holder?.CountHits("CacheHit");
             Complete();
         }
         else

@@ -1,52 +1,49 @@
 using Grid.Client.Near;
-using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Formats.Operations;
 
 namespace Grid.Tests.Simulation;
 
 /// <summary>A client's real leased cache. It counts the hits, and pauses or partitions the client if that has its own machine.</summary>
-internal sealed class SimHolder : ILeasedCache
+internal sealed class SimHolder
 {
     private readonly World _world;
-    private readonly SimClient _client;
+    private readonly SimSilo? _home;
     private readonly SimRandom _random;
+    private long _countedHits;
 
-    public SimHolder(World world, SimClient client, OperationDispatcher dispatcher)
+    public SimHolder(World world, int id, SimSilo? home, OperationDispatcher dispatcher)
     {
         _world = world;
-        _client = client;
-        _random = world.RandomOf($"holder {client.Id}");
-        NearStore store = new(capacityBytes: _random.Chance(0.2) ? 8 << 10 : 1 << 20, seed: client.Id);
-        Cache = new LeasedCache(dispatcher, store, new NearClock(dispatcher.Clock)) { HolderName = $"client {client.Id}" };
-        if (client.Home is { IsClientMachine: true } machine && world.Plan.HolderFaultMs > 0)
-            ScheduleFault(machine);
+        _home = home;
+        _random = world.RandomOf($"holder {id}");
+        NearStore store = new(capacityBytes: _random.Chance(0.2) ? 8 << 10 : 1 << 20, seed: id);
+        Cache = new LeasedCache(dispatcher, store, new NearClock(dispatcher.Clock)) { HolderName = $"client {id}" };
+        dispatcher.LeasedCache = Cache;
+        world.Holders.Add(this);
+        if (home is { IsClientMachine: true } && world.Plan.HolderFaultMs > 0)
+            ScheduleFault(home);
     }
 
     public LeasedCache Cache { get; }
 
-    public bool IsInUse => Cache.IsInUse;
-
-    public void OnOffered(string keyspace) => Cache.OnOffered(keyspace);
-
-    public bool TryRead(ShardSet shards, int shard, PendingOperation operation, int index, in Operation data, out bool isLast)
+    /// <summary>Counts the hits since the previous call as an event. Call this after starting a read.</summary>
+    public void CountHits(string name)
     {
-        if (!Cache.TryRead(shards, shard, operation, index, data, out isLast))
-            return false;
-        _world.Count("CacheHit");
-        if (_client.Home is { } home && _world.Silos.Exists(silo => !_world.Reaches(home, silo) || !_world.Reaches(silo, home)))
-            _world.Count("CacheHitWhileCutOff");
-        return true;
+        long hits = Cache.OfferedKeyspaces().Sum(static keyspace => keyspace.Hits) - _countedHits;
+        if (hits <= 0)
+            return;
+        _countedHits += hits;
+        _world.Count(name, hits);
+        if (_home is { } home && _world.Silos.Exists(silo => !_world.Reaches(home, silo) || !_world.Reaches(silo, home)))
+            _world.Count("CacheHitWhileCutOff", hits);
     }
-
-    public PendingOperation? BeginFill(ShardSet shards, int shard, PendingOperation operation, int index, in Operation data) =>
-        Cache.BeginFill(shards, shard, operation, index, data);
 
     /// <summary>Returns the entries of a shard with which the cache would answer now.</summary>
     public IEnumerable<NearEntry> Answerable(int shard)
     {
         long nowMs = Cache.Clock.NowMs;
-        return _client.Home is not { Up: false } && Cache.TermsOf(shard) is { } terms && nowMs < terms.UntilMs
+        return _home is not { Up: false } && Cache.TermsOf(shard) is { } terms && nowMs < terms.UntilMs
             ? terms.Keyspaces.SelectMany(static keyspace => keyspace?.Entries ?? [])
                 .Where(entry => entry.IsValid(OperationKind.Peek, nowMs + terms.ClockOffsetMs))
             : [];

@@ -122,6 +122,9 @@ internal sealed partial class World
     /// <summary>All clients, including those that have ended with their silos.</summary>
     public List<SimClient> Clients { get; } = [];
 
+    /// <summary>The leased caches of all clients and Redis ports.</summary>
+    public List<SimHolder> Holders { get; } = [];
+
     /// <summary>Whether the clients start no more calls.</summary>
     public bool AreClientsStopped { get; set; }
 

@@ -1,0 +1,79 @@
+using System.ComponentModel;
+using Grid.Client;
+using Grid.Testing;
+using Xunit;
+
+namespace Grid.Tests.Client.Near;
+
+/// <summary>Tests what a client's leased cache keeps, and what its hits cost.</summary>
+public sealed class LeasedCacheTests
+{
+    private readonly LeasedRig _rig = new("catalog", "flags");
+
+    [Fact]
+    public void Hits_share_immutable_values_and_allocate_nothing()
+    {
+        IGrid client = _rig.Connect();
+        Assert.Equal(0, MeasureHit(client, "text", new string('x', 1000)));
+        Assert.Equal(0, MeasureHit(client, "product", new Product(new string('x', 1000))));
+        Assert.Equal(0, MeasureHit(client, "price", 4.5m));
+        Assert.Equal(0, MeasureHit(client, new string('k', 500), "a value with a long key"));
+    }
+
+    [Fact]
+    public void Hits_do_not_share_mutable_values()
+    {
+        IKeyspace<string, Basket> baskets = _rig.Connect().GetKeyspace<string, Basket>("catalog");
+        _rig.Run(baskets.SetAsync("k", new Basket(1)));
+        Cache(baskets, "k");
+        Assert.NotSame(_rig.Run(baskets.GetAsync("k")).Value, _rig.Run(baskets.GetAsync("k")).Value);
+    }
+
+    [Fact]
+    public void Every_kind_of_read_hits_and_follows_the_writes_of_its_client()
+    {
+        IKeyspace<string, string> catalog = _rig.Connect().GetKeyspace<string, string>("catalog");
+        ulong version = _rig.Run(catalog.SetAsync("k", "old")).Version;
+        Cache(catalog, "k", "missing");
+        int operations = _rig.Operations;
+        Assert.Equal(new GridEntry<string>(true, "old", version, null), _rig.Run(catalog.GetEntryAsync("k")));
+        Assert.Equal([new(true, "old"), default], _rig.Run(catalog.GetManyAsync(["k", "missing"])));
+        Assert.Equal("old"u8.ToArray(), _rig.Run(catalog.Bytes.GetAsync("k"u8)));
+        Assert.True(_rig.Run(catalog.ExistsAsync("k")));
+        Assert.Equal("old", _rig.Run(catalog.GetAsync("k", new CallOptions { ReadMode = ReadMode.Local })).Value);
+        Assert.Equal(operations, _rig.Operations);
+
+        _ = catalog.SetAsync("k", "new").AsTask();
+        Task<GridValue<string>[]> many = catalog.GetManyAsync(["missing", "k"]).AsTask();
+        Assert.Equal("new", _rig.Run(catalog.GetAsync("k")).Value);
+        Assert.Equal([default, new(true, "new")], _rig.Run(new ValueTask<GridValue<string>[]>(many)));
+    }
+
+    private long MeasureHit<T>(IGrid client, string key, T value)
+    {
+        IKeyspace<string, T> catalog = client.GetKeyspace<string, T>("catalog");
+        _rig.Run(catalog.SetAsync(key, value));
+        Cache(catalog, key);
+        Assert.Equal(value, _rig.Run(catalog.GetAsync(key)).Value);
+        bool areHits = true;
+        long allocated = Allocations.Least(() => areHits &= IsFound(catalog.GetAsync(key)));
+        Assert.True(areHits);
+        return allocated;
+
+        static bool IsFound(ValueTask<GridValue<T>> read) => read.IsCompletedSuccessfully && read.Result.Found;
+    }
+
+    private void Cache<T>(IKeyspace<string, T> keyspace, params string[] keys)
+    {
+        for (int attempt = 0; _rig.Count(() => keyspace.GetManyAsync(keys)) > 0; attempt++)
+        {
+            Assert.InRange(attempt, 0, 5);
+            _rig.Wait(500);
+        }
+    }
+
+    [ImmutableObject(true)]
+    public sealed record Product(string Name);
+
+    public sealed record Basket(int Items);
+}
