@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Client.Near;
 using Grid.Client.Pipelines;
 using Microsoft.Extensions.Configuration;
@@ -7,9 +8,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Grid.Client.Hosting;
 
-/// <summary>Connects a client's <see cref="LeasedCache"/> to the log and the lifetime of its host.</summary>
+/// <summary>Connects a client's <see cref="LeasedCache"/> to the log and the lifetimes of its host and its process.</summary>
 internal static partial class LeasedCacheHosting
 {
+    /// <summary>The caches of this process. The table keeps none of them alive.</summary>
+    private static readonly ConditionalWeakTable<LeasedCache, object?> Caches = CloseAtExit([]);
+
     public static LeasedCache Create(OperationDispatcher dispatcher, NearCache near, IServiceProvider services)
     {
         ILogger? logger = services.GetService<ILogger<IGrid>>();
@@ -21,6 +25,7 @@ internal static partial class LeasedCacheHosting
 
         // The connections close before the client is disposed, so the leases are returned when the host begins to stop.
         services.GetService<IHostApplicationLifetime>()?.ApplicationStopping.Register(() => _ = cache.CloseAsync());
+        Caches.Add(cache, null);
         return cache;
     }
 
@@ -32,6 +37,13 @@ internal static partial class LeasedCacheHosting
             if (keyspace[nameof(KeyspaceSettings.LeasedCache)] is not null)
                 LogIgnored(logger, keyspace.Key);
         }
+    }
+
+    /// <summary>A tool often returns from <c>Main</c> without stopping its host. Its connections still work during this event.</summary>
+    private static ConditionalWeakTable<LeasedCache, object?> CloseAtExit(ConditionalWeakTable<LeasedCache, object?> caches)
+    {
+        AppDomain.CurrentDomain.ProcessExit += (_, _) => Task.WaitAll([.. caches.Select(static cache => cache.Key.CloseAsync())]);
+        return caches;
     }
 
     [LoggerMessage(EventId = 1293, Level = LogLevel.Warning, Message = "The setting LeasedCache of keyspace '{Keyspace}' has no effect " +
