@@ -19,6 +19,9 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     /// <summary>How often the primary learns that an entry is still being read.</summary>
     private const int ReportUseEverySeconds = 10;
 
+    /// <summary>Deferred fills start only while the client has fewer operations outstanding, so that they don't delay its calls.</summary>
+    private const int MaxOperationsForFills = 4096;
+
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Measured in real time, because disposal must not depend on a test clock that nothing advances.</summary>
@@ -26,6 +29,7 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
 
     private readonly Lock _lock = new();
     private readonly ConcurrentDictionary<string, LeasedKeyspace> _keyspaces = new(StringComparer.Ordinal);
+    private readonly DeferredFills _deferred = new(store.CapacityBytes / 2);
     private volatile LeasedKeyspace[] _all = [];
     private volatile Renewals? _renewals;
     private ITimer? _timer;
@@ -51,8 +55,9 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     /// <summary>A keyspace for a request that needs none.</summary>
     public LeasedKeyspace AnyKeyspace => _all[0];
 
-    public void OnOffered(string keyspace)
+    public void OnOffered(PendingOperation read, int shard, ReadOnlySpan<byte> key, int valueBytes)
     {
+        string keyspace = read.Keyspace;
         if (!_keyspaces.TryGetValue(keyspace, out LeasedKeyspace? known) && _all.Length < CacheLease.MaxKeyspaces)
         {
             lock (_lock)
@@ -65,7 +70,15 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
             }
         }
 
-        known?.Offer(clock.NowMs);
+        long nowMs = clock.NowMs;
+        if (known is null || !known.TryOffer(nowMs) || !MayHold(nowMs))
+            return;
+
+        // If the primary has declined to mark the key under a lease, it would decline again.
+        bool lackedLease = read is not (LeasedFill or BackgroundRead) && !read.IsShardBound && dispatcher.Router.FindLocal(shard) is null;
+        int bytes = NearEntry.OverheadBytes + key.Length + valueBytes;
+        if (lackedLease && bytes <= store.MaxEntryBytes && _deferred.TryAdd(known, read.Kind, key, bytes, nowMs))
+            EnsureTicking();
     }
 
     /// <summary>Returns a keyspace that a primary has offered, or null.</summary>
@@ -120,7 +133,7 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
 
         // Without a lease, the primary may be blocked by a long call, which only a direct read can pass.
         NearShard? entries = nowMs < terms?.UntilMs ? terms.Find(keyspace) : null;
-        if (keyspace.IsOffered)
+        if (keyspace.IsOffered && operation is not BackgroundRead)
         {
             keyspace.CountMiss();
             dispatcher.Meter.Reads.CountLeased(entries is not null ? LeasedOutcome.Miss : LeasedOutcome.NoLease);
@@ -205,13 +218,47 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
         LeaseRenewal[] renewals = _renewals?.ByShard ?? [];
         foreach (LeaseRenewal renewal in renewals)
             renewal.Tick(nowMs);
+        if (!_deferred.IsEmpty)
+            _deferred.RemoveAll(fill => TryRepeat(fill, nowMs), nowMs);
         lock (_lock)
         {
-            if (Array.Exists(_renewals?.ByShard ?? [], static renewal => renewal.IsActive))
+            if (!_deferred.IsEmpty || Array.Exists(_renewals?.ByShard ?? [], static renewal => renewal.IsActive))
                 return;
             _timer?.Dispose();
             _timer = null;
         }
+    }
+
+    /// <summary>Asks for the lease of a deferred fill, or else starts it. Returns false if it must wait.</summary>
+    private bool TryRepeat(DeferredFill fill, long nowMs)
+    {
+        if (!MayHold(nowMs) || !fill.Keyspace.IsOffered || dispatcher.Cluster.Shards is not { } shards)
+            return true;
+        LeaseRenewal renewal = RenewalsOf(shards).ByShard[dispatcher.Routing.ShardOf(fill.Keyspace.Name, fill.Key, shards.Count)];
+        renewal.NoteRead(nowMs);
+        renewal.Start(nowMs);
+        if (renewal.Terms is not { } terms || nowMs >= terms.UntilMs || terms.Find(fill.Keyspace) is not { } entries)
+            return false;
+        if (store.Contains(entries, fill.Key))
+            return true;
+        if (dispatcher.HasWaitingCalls
+            || dispatcher.Capacity.Used.Operations >= Math.Min(MaxOperationsForFills, dispatcher.Capacity.MaxOperations / 2))
+        {
+            return false;
+        }
+
+        GridClientOptions options = dispatcher.Options;
+        CallSettings settings = new(options.Durability, ReadMode.Linearizable, (int)options.Timeout.TotalMilliseconds, MaxStalenessMs: 1);
+        try
+        {
+            dispatcher.Start(new BackgroundRead(fill.Keyspace.Name, fill.Kind, settings), new Operation { Kind = fill.Kind, Key = fill.Key });
+        }
+        catch (ObjectDisposedException)
+        {
+            // The client needs no cache any more.
+        }
+
+        return true;
     }
 
     /// <summary>A re-created cluster has other shards, and the client has another ID there.</summary>

@@ -25,10 +25,12 @@ internal sealed class LeasedKeyspace(string name, int index)
 
     public long Hits => _reads.Sum(HitCounter);
 
-    public void Offer(long nowMs)
+    /// <summary>Starts asking for leases. Returns false if that is paused.</summary>
+    public bool TryOffer(long nowMs)
     {
         if (!_isOffered && nowMs >= Volatile.Read(ref _pausedUntilMs))
             _isOffered = true;
+        return _isOffered;
     }
 
     /// <summary>Stops asking for leases, until the first offer after a time.</summary>

@@ -2,7 +2,7 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Near;
 
-/// <content>The entries that a lease keeps current. See src/docs/internals/leased-cache.md for the rules.</content>
+/// <content>The entries that a lease keeps current. See src/docs/internals/near-cache.md for the rules.</content>
 internal sealed partial class NearStore
 {
     private readonly List<NearEntry> _found = [];
@@ -20,6 +20,9 @@ internal sealed partial class NearStore
             entry.IsUsed = true;
         return entry;
     }
+
+    /// <summary>Returns whether a key has an entry or a placeholder.</summary>
+    public bool Contains(NearShard shard, ReadOnlySpan<byte> key) => _table.Find(shard.Keyspace, key)?.Shard == shard;
 
     /// <summary>Makes the fills that share an entry return its value too (rule C8). Returns false if it has been removed.</summary>
     public bool TryMarkAnswered(NearEntry entry)

@@ -14,13 +14,15 @@ internal sealed partial class NearStore(long capacityBytes, long seed)
 {
     private readonly Lock _lock = new();
     private readonly NearTable _table = new();
-
-    /// <summary>A larger entry would displace too many others.</summary>
-    private readonly long _maxEntryBytes = capacityBytes / 16;
     private long _bytes;
     private long _invalidated;
     private long _evicted;
     private long _flushed;
+
+    public long CapacityBytes => capacityBytes;
+
+    /// <summary>A larger entry would displace too many others.</summary>
+    public long MaxEntryBytes => capacityBytes / 16;
 
     public NearCacheUsage Usage
     {
@@ -158,7 +160,7 @@ internal sealed partial class NearStore(long capacityBytes, long seed)
 
     private void Fill(NearEntry placeholder, in OperationResult result, long expiresAtMs)
     {
-        if (result.Status is not (OperationStatus.Ok or OperationStatus.NotFound) || placeholder.Bytes + result.Value.Length > _maxEntryBytes)
+        if (result.Status is not (OperationStatus.Ok or OperationStatus.NotFound) || placeholder.Bytes + result.Value.Length > MaxEntryBytes)
         {
             Remove(placeholder);
             return;

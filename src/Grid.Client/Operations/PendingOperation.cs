@@ -123,6 +123,13 @@ internal abstract class PendingOperation
     /// <summary>Initializes only what a result reader uses, for a call without telemetry or cancellation.</summary>
     protected void Describe(string keyspace, OperationKind kind, object? state) => (Keyspace, Kind, State) = (keyspace, kind, state);
 
+    /// <summary>Initializes a call without a caller, and so without telemetry or cancellation.</summary>
+    protected void Describe(string keyspace, OperationKind kind, in CallSettings settings)
+    {
+        Describe(keyspace, kind, state: null);
+        Settings = settings;
+    }
+
     /// <summary>Claims the right to complete the call. Returns false if another thread has claimed it.</summary>
     protected bool TryClaim() => Interlocked.CompareExchange(ref _phase, Claimed, Pending) == Pending;
 

@@ -9,8 +9,8 @@ internal interface ILeasedCache
     /// <summary>Whether any primary has offered a keyspace.</summary>
     bool IsInUse { get; }
 
-    /// <summary>Records that a primary has offered leases for a keyspace.</summary>
-    void OnOffered(string keyspace);
+    /// <summary>Handles a result that was not cached, and whose primary offers leases for the keyspace.</summary>
+    void OnOffered(PendingOperation read, int shard, ReadOnlySpan<byte> key, int valueBytes);
 
     /// <summary>Handles a read that is about to be sent to its primary.</summary>
     /// <returns>The call to send in its place, with <see cref="OperationFlags.ForCache"/>, or null if the result cannot be cached.</returns>

@@ -231,12 +231,10 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Passes on the offer of a lease that a result may contain.</summary>
-    public void NoteOffer(PendingOperation? operation, in OperationResult result)
-    {
-        if (result.Number == CacheLease.Offer && operation is { Kind: OperationKind.Get or OperationKind.Peek })
-            LeasedCache?.OnOffered(operation.Keyspace);
-    }
+    /// <summary>Returns whether a result has the offer of a lease, which the caller must pass to <see cref="LeasedCache"/>.</summary>
+    [MemberNotNullWhen(true, nameof(LeasedCache))]
+    public bool IsOffer([NotNullWhen(true)] PendingOperation? operation, in OperationResult result) =>
+        result.Number == CacheLease.Offer && operation is { Kind: OperationKind.Get or OperationKind.Peek } && LeasedCache is not null;
 
     /// <summary>Shuts down the client. Pending calls fail with their known outcome, and new calls are rejected.</summary>
     public async ValueTask DisposeAsync()

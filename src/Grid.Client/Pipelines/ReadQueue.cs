@@ -189,7 +189,13 @@ internal sealed class ReadQueue(OperationDispatcher dispatcher, ShardPipeline[] 
             OperationResult result = ReadResult(ref results);
             if (result.Status != DirectReadReader.Declined && !gates.HasReturned(shard))
             {
-                dispatcher.NoteOffer(operation, result);
+                if (dispatcher.IsOffer(operation, result))
+                {
+                    for (; decoded <= i; decoded++)
+                        request.MoveNext();
+                    dispatcher.LeasedCache.OnOffered(operation, shard, request.Key, result.Value.Length);
+                }
+
                 if (operation is not null && operation.Accept(index, shard, result))
                     completed!.Add(operation);
             }

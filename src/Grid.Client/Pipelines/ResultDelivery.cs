@@ -13,6 +13,7 @@ internal static class ResultDelivery
     {
         int i = 0, shard = pipeline.Shard;
         List<int>? misrouted = null;
+        BatchKeys keys = new(batch);
         try
         {
             for (SpanReader reader = new(reply[ReplyHeader.Length..]); i < batch.Count; i++)
@@ -28,7 +29,8 @@ internal static class ResultDelivery
                 if (result.Status == OperationStatus.FormatLevelTooLow)
                     dispatcher.Cluster.ScheduleCheck(isSure: true);
                 BatchEntry entry = batch.Entries[i];
-                dispatcher.NoteOffer(entry.Operation, result);
+                if (dispatcher.IsOffer(entry.Operation, result))
+                    dispatcher.LeasedCache.OnOffered(entry.Operation, shard, keys.At(i), result.Value.Length);
                 if (entry.Operation is { } operation && operation.Accept(entry.Index, shard, result))
                     completed.Add(operation);
             }
@@ -60,6 +62,23 @@ internal static class ResultDelivery
             next++;
             if (batch.Entries[i] is ({ IsOver: false } operation, int index))
                 routing.Reroute(operation, index, data, pipeline);
+        }
+    }
+
+    /// <summary>Decodes the keys of a batch on demand, in ascending order of their positions.</summary>
+    private ref struct BatchKeys(Batch batch)
+    {
+        private OperationReader _reader;
+        private int _decoded;
+
+        public ReadOnlySpan<byte> At(int position)
+        {
+            if (_decoded == 0)
+                _reader = new OperationReader(batch.Request.Span, batch.Count);
+            Operation data = default;
+            for (; _decoded <= position; _decoded++)
+                _reader.TryRead(out data);
+            return data.Key;
         }
     }
 }

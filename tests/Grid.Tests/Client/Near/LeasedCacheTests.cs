@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using Grid.Client;
-using Grid.Testing;
+using Grid.Client.Hosting;
+using Grid.Client.Near;
 using Xunit;
 
 namespace Grid.Tests.Client.Near;
@@ -47,6 +48,46 @@ public sealed class LeasedCacheTests
         Task<GridValue<string>[]> many = catalog.GetManyAsync(["missing", "k"]).AsTask();
         Assert.Equal("new", _rig.Run(catalog.GetAsync("k")).Value);
         Assert.Equal([default, new(true, "new")], _rig.Run(new ValueTask<GridValue<string>[]>(many)));
+    }
+
+    [Fact]
+    public void The_first_read_of_a_key_fills_the_cache()
+    {
+        string[] keys = [.. Enumerable.Range(0, 1000).Select(static key => $"{key}")];
+        IGrid client = _rig.Connect();
+
+        // The second keyspace joins a lease that exists, and then the lease ends for lack of reads.
+        foreach ((string name, int idleMs) in ((string, int)[])[("catalog", 0), ("flags", 0), ("catalog", 2 * LeaseRenewal.UnusedMs)])
+        {
+            _rig.Wait(idleMs);
+            IKeyspace<string, string> keyspace = client.GetKeyspace<string, string>(name);
+            Assert.Equal(keys.Length, _rig.Count(() => keyspace.GetManyAsync(keys)));
+            int operations = _rig.Operations;
+            _rig.Wait(500);
+            Assert.Equal(0, _rig.Count(() => keyspace.GetManyAsync(keys)));
+            Assert.Equal(keys.Length, _rig.Operations - operations);
+        }
+    }
+
+    [Fact]
+    public void A_client_repeats_no_more_reads_than_half_of_its_cache_holds()
+    {
+        const int CacheBytes = 64 << 10;
+        IKeyspace<string, string> catalog = _rig.Connect(CacheBytes).GetKeyspace<string, string>("catalog");
+        _rig.Run(catalog.GetManyAsync([.. Enumerable.Range(0, 1000).Select(static key => $"{key}")]));
+        _rig.Wait(2000);
+        Assert.InRange(_rig.Operations - 1000, 100, CacheBytes / 2 / NearEntry.OverheadBytes);
+    }
+
+    [Fact]
+    public void A_tool_that_reads_one_key_and_ends_takes_no_lease()
+    {
+        GridClient client = _rig.Connect();
+        _rig.Run(client.GetKeyspace<string, string>("catalog").GetAsync("k"));
+        Assert.True(client.LeasedCache!.CloseAsync().IsCompleted);
+        _rig.Wait(500);
+        Assert.Equal(1, _rig.Operations);
+        Assert.Empty(_rig.Primary.Core.Caches.Holders);
     }
 
     private long MeasureHit<T>(IGrid client, string key, T value)
