@@ -42,7 +42,7 @@ internal sealed class HeldLease(NearStore store, int shard)
 
         // Rule C2: the invalidations take effect before the lease does.
         foreach (ushort slot in grant.Slots)
-            Invalidate(before, slot);
+            Invalidate(before, slot, grant.Cleared);
         Acknowledged = grant.Sequence;
 
         NearShard?[] keyspaces = new NearShard?[covered.Count == 0 ? 0 : covered.Max(static keyspace => keyspace.Index) + 1];
@@ -71,7 +71,7 @@ internal sealed class HeldLease(NearStore store, int shard)
             store.Close(keyspace);
     }
 
-    private void Invalidate(NearShard?[] keyspaces, ushort slot)
+    private void Invalidate(NearShard?[] keyspaces, ushort slot, long[] cleared)
     {
         if (slot != CacheLease.AllSlots)
         {
@@ -80,6 +80,9 @@ internal sealed class HeldLease(NearStore store, int shard)
         }
 
         foreach (NearShard keyspace in keyspaces.OfType<NearShard>())
-            store.Flush(keyspace);
+        {
+            if (cleared.Length == 0 || cleared.Contains(keyspace.Keyspace.Seed))
+                store.Flush(keyspace);
+        }
     }
 }

@@ -13,6 +13,15 @@ namespace Grid.Formats.Operations;
 /// <param name="Slots">All invalidations that the holder has not acknowledged. It must apply them before it uses the lease.</param>
 internal sealed record CacheLeaseGrant(int Session, long Seed, int DurationMs, long UnixMs, int BarredMs, long Sequence, ushort[] Slots)
 {
+    /// <summary>Precedes <see cref="Cleared"/>, which version 0.8.0 neither writes nor reads.</summary>
+    private const byte ClearedTag = 1;
+
+    /// <summary>
+    /// The <see cref="CacheLease.SeedOf">seeds</see> of the only keyspaces that <see cref="CacheLease.AllSlots"/> invalidates. If there are
+    /// none, it invalidates all.
+    /// </summary>
+    public long[] Cleared { get; init; } = [];
+
     /// <summary>Returns the response for a client that must not cache.</summary>
     public static CacheLeaseGrant Refusal(int barredMs = 0) => new(Session: 0, Seed: 0, DurationMs: 0, UnixMs: 0, barredMs, Sequence: 0, []);
 
@@ -27,6 +36,12 @@ internal sealed record CacheLeaseGrant(int Session, long Seed, int DurationMs, l
         buffer.WriteVarInt(Slots.Length);
         foreach (ushort slot in Slots)
             buffer.WriteVarInt(slot);
+        if (Cleared.Length == 0)
+            return;
+        buffer.WriteByte(ClearedTag);
+        buffer.WriteVarInt(Cleared.Length);
+        foreach (long keyspace in Cleared)
+            buffer.WriteInt64(keyspace);
     }
 
     /// <summary>Decodes a response. It ignores any further bytes, which later versions can add.</summary>
@@ -46,6 +61,19 @@ internal sealed record CacheLeaseGrant(int Session, long Seed, int DurationMs, l
         ushort[] slots = count == 0 ? [] : new ushort[count];
         for (int i = 0; i < count; i++)
             slots[i] = (ushort)reader.ReadVarInt();
-        return new CacheLeaseGrant(session, seed, durationMs, unixMs, barredMs, sequence, slots);
+        return new CacheLeaseGrant(session, seed, durationMs, unixMs, barredMs, sequence, slots) { Cleared = ReadCleared(ref reader) };
+    }
+
+    private static long[] ReadCleared(ref SpanReader reader)
+    {
+        if (reader.Remaining == 0 || reader.ReadByte() != ClearedTag)
+            return [];
+        int count = reader.ReadVarInt();
+        if (count > reader.Remaining / sizeof(long))
+            throw new MalformedException($"A cache lease declares {count} cleared keyspaces in {reader.Remaining} bytes.");
+        long[] cleared = new long[count];
+        for (int i = 0; i < count; i++)
+            cleared[i] = reader.ReadInt64();
+        return cleared;
     }
 }

@@ -25,6 +25,16 @@ public sealed class CacheLeaseFormatTests
         Assert.Equal(Grant, Encode(CacheLeaseGrant.Read(Convert.FromHexString(Grant + "FF"))));
     }
 
+    /// <summary>Version 0.8.0 reads only the start, and so drops all keyspaces.</summary>
+    [Fact]
+    public void Cleared_keyspaces_follow_the_grant_of_earlier_versions()
+    {
+        const string Cleared = Grant + "01" + "01" + "0800000000000000";
+        Assert.Equal(Cleared, Encode(CacheLeaseGrant.Read(Convert.FromHexString(Grant)) with { Cleared = [8] }));
+        Assert.Equal([8], CacheLeaseGrant.Read(Convert.FromHexString(Cleared + "FF")).Cleared);
+        Assert.Throws<MalformedException>(() => CacheLeaseGrant.Read(Convert.FromHexString(Cleared[..^2])));
+    }
+
     [Fact]
     public void Truncated_messages_are_malformed()
     {

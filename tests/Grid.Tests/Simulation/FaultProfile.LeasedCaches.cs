@@ -16,7 +16,7 @@ internal static partial class FaultProfile
         ([
             "CommitsPastHolders", "MarksNoKey", "CachesPastLease", "CountsLeaseFromResponse", "SkipsInvalidations", "IgnoresClear",
             "AcknowledgesAll", "WaitsForNoLease", "KeepsEntriesOfOldSession", "ReturnsLeaseWithEntries", "CachesExpiredEntry",
-            "FillsRemovedPlaceholder",
+            "FillsRemovedPlaceholder", "ClearsWrongKeyspace",
         ], HolderFaults),
         (["CachesUnmarkedKey"], plan => HolderFaults(plan) with { Primary = HolderFaults(plan).Primary with { CacheWriteIntervalMs = 300 } }),
         (["AcceptsOlderRequest"], plan => HolderFaults(plan) with

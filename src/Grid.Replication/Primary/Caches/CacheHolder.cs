@@ -50,20 +50,27 @@ internal sealed class CacheHolder(ulong client, int index, int session, string n
     /// <summary>The slots of the unacknowledged invalidations.</summary>
     public ushort[] OwedSlots => _owed.Count == 0 ? [] : [.. _owed.Select(static owed => owed.Slot)];
 
+    /// <inheritdoc cref="CacheLeaseGrant.Cleared"/>
+    public long[] OwedClears => _owed.Count == 0 || _owed.Exists(static owed => owed is { Slot: CacheLease.AllSlots, Cleared: null })
+        ? []
+        : [.. _owed.Select(static owed => owed.Cleared).OfType<long>().Distinct()];
+
     /// <summary>Queues an invalidation. Every later lease carries it, so only the current one can delay its mutation (rule C3).</summary>
     /// <param name="slot">The slot, or <see cref="CacheLease.AllSlots"/>.</param>
     /// <param name="offset">The first mutation that must wait for it.</param>
     /// <param name="nowMs">The current time.</param>
-    public void Invalidate(ushort slot, long offset, long nowMs)
+    /// <param name="cleared">The seed of the only keyspace whose slots are invalidated, or null.</param>
+    public void Invalidate(ushort slot, long offset, long nowMs, long? cleared)
     {
         if (_owed.Count == MaxInvalidations)
         {
             slot = CacheLease.AllSlots;
+            cleared = null;
             offset = Math.Min(offset, FirstBlockedOffset(nowMs));
             _owed.Clear();
         }
 
-        _owed.Add(new Invalidation(++Sequence, slot, offset, nowMs < UntilMs ? UntilMs : long.MinValue));
+        _owed.Add(new Invalidation(++Sequence, slot, offset, nowMs < UntilMs ? UntilMs : long.MinValue, cleared));
     }
 
     /// <summary>Removes the invalidations up to a sequence number. Returns whether there were any.</summary>
@@ -121,5 +128,6 @@ internal sealed class CacheHolder(ulong client, int index, int session, string n
     /// <param name="Slot">The slot.</param>
     /// <param name="Offset">The mutation that must not commit before the acknowledgement.</param>
     /// <param name="BlocksUntilMs">The end of the last lease that was granted without it.</param>
-    private readonly record struct Invalidation(long Sequence, ushort Slot, long Offset, long BlocksUntilMs);
+    /// <param name="Cleared">The seed of the only keyspace that it affects, or null.</param>
+    private readonly record struct Invalidation(long Sequence, ushort Slot, long Offset, long BlocksUntilMs, long? Cleared);
 }

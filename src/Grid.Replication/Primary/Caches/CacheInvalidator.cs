@@ -124,7 +124,7 @@ internal sealed class CacheInvalidator(PrimaryTerm term, CachedKeyspaces keyspac
     {
         if (Find(id) is not { } keyspace)
             return;
-        Invalidate(keyspace.Holders, CacheLease.AllSlots, _readUpTo);
+        Invalidate(keyspace.Holders, CacheLease.AllSlots, _readUpTo, keyspace.Seed);
         keyspace.Holders = 0;
     }
 
@@ -134,7 +134,7 @@ internal sealed class CacheInvalidator(PrimaryTerm term, CachedKeyspaces keyspac
         return term.Copy.Store.Find(id) is Keyspace data ? keyspaces.Find(data.Name) : null;
     }
 
-    private void Invalidate(UInt128 marked, ushort slot, long offset)
+    private void Invalidate(UInt128 marked, ushort slot, long offset, long? cleared = null)
     {
         if (marked == 0)
             return;
@@ -142,7 +142,7 @@ internal sealed class CacheInvalidator(PrimaryTerm term, CachedKeyspaces keyspac
         foreach (CacheHolder holder in holders)
         {
             if ((marked & holder.Bit) != 0)
-                holder.Invalidate(slot, offset, _nowMs);
+                holder.Invalidate(slot, offset, _nowMs, cleared);
         }
     }
 }

@@ -12,7 +12,7 @@ internal sealed record CacheDelay(string Holder, long UnixMs, string[] Keyspaces
 
 /// <summary>
 /// Grants and revokes the leases under which clients cache the shard's keys, and limits what may commit without their acknowledgements. The
-/// rules are in src/docs/internals/leased-cache.md.
+/// rules are in src/docs/internals/near-cache.md.
 /// </summary>
 /// <remarks>Each holder has one request waiting here, whose response carries its invalidations and its next lease.</remarks>
 internal sealed class CacheLeases(PrimaryTerm term, IEntropy entropy)
@@ -284,7 +284,10 @@ internal sealed class CacheLeases(PrimaryTerm term, IEntropy entropy)
         }
 
         long unixMs = now.UnixMs - (now.MonotonicMs - receivedAt.MonotonicMs);
-        CacheLeaseGrant grant = new(holder.Session, Keyspaces.Seed, durationMs, unixMs, BarredMs: 0, holder.Sequence, holder.OwedSlots);
+        CacheLeaseGrant grant = new(holder.Session, Keyspaces.Seed, durationMs, unixMs, BarredMs: 0, holder.Sequence, holder.OwedSlots)
+        {
+            Cleared = holder.OwedClears,
+        };
         term.Output.Reply(holder.Request.Token, holder.Request.ReplyWith(grant, term.Epoch, Keyspaces));
     }
 

@@ -153,6 +153,24 @@ public sealed class CacheLeaseTests
     }
 
     [Fact]
+    public void A_clear_names_its_keyspace_unless_the_holder_must_drop_everything()
+    {
+        TestHolder holder = new TestHolder(_rig, 1).Join();
+        _rig.Do(Op.Set("a"));
+        string[] keys = [.. Enumerable.Range(0, 2 * CacheHolder.MaxInvalidations).Select(static key => $"{key}")];
+        Assert.All(keys, key => Assert.True(holder.Fill(key)));
+        _rig.Do(Op.Clear());
+        Assert.Equal([CacheLease.AllSlots], holder.Grant.Slots);
+        Assert.Equal([CacheLease.SeedOf(TestHolder.Keyspace, holder.Grant.Seed)], holder.Grant.Cleared);
+
+        holder.Renew();
+        holder.Fill("a");
+        _rig.Do([.. keys.Select(static key => Op.Set(key)), Op.Clear()]);
+        Assert.Contains(CacheLease.AllSlots, holder.Grant.Slots);
+        Assert.Empty(holder.Grant.Cleared);
+    }
+
+    [Fact]
     public void A_renewal_that_arrives_after_the_final_request_starts_no_session()
     {
         TestHolder holder = new TestHolder(_rig, 1).Join();

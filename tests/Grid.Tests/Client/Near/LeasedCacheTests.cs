@@ -90,6 +90,19 @@ public sealed class LeasedCacheTests
         Assert.Empty(_rig.Primary.Core.Caches.Holders);
     }
 
+    [Fact]
+    public void A_clear_leaves_the_entries_of_other_keyspaces()
+    {
+        IGrid writer = _rig.Connect(), reader = _rig.Connect();
+        IKeyspace<string, string> catalog = reader.GetKeyspace<string, string>("catalog"), flags = reader.GetKeyspace<string, string>("flags");
+        _rig.Run(flags.SetAsync("k", "on"));
+        Cache(flags, "k");
+        Cache(catalog, "k");
+        _rig.Run(writer.GetKeyspace("flags").ClearAsync());
+        Assert.False(_rig.Run(flags.GetAsync("k")).Found);
+        Assert.Equal(0, _rig.Count(() => catalog.GetAsync("k")));
+    }
+
     private long MeasureHit<T>(IGrid client, string key, T value)
     {
         IKeyspace<string, T> catalog = client.GetKeyspace<string, T>("catalog");
