@@ -63,7 +63,7 @@ internal sealed class CachedReads(NearKeyspace? near, LeasedCache? leases, strin
 
     private LeasedKeyspace? FindLeased()
     {
-        if (_leased is { } known)
+        if (_leased is { IsRetired: false } known)
             return known;
         return leases is { IsInUse: true } && leases.FindKeyspace(keyspace) is { } offered ? _leased = offered : null;
     }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Client.Routing;
@@ -28,16 +27,15 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     private static readonly TimeSpan MaxReturnWait = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _lock = new();
-    private readonly ConcurrentDictionary<string, LeasedKeyspace> _keyspaces = new(StringComparer.Ordinal);
+    private readonly LeasedKeyspaces _keyspaces = new();
     private readonly DeferredFills _deferred = new(store.CapacityBytes / 2);
-    private volatile LeasedKeyspace[] _all = [];
     private volatile Renewals? _renewals;
     private ITimer? _timer;
     private Task? _returned;
     private long _barredUntilMs = long.MinValue;
     private volatile bool _isClosed;
 
-    public bool IsInUse => _all.Length > 0;
+    public bool IsInUse => _keyspaces.All.Length > 0;
 
     public NearStore Store => store;
 
@@ -53,25 +51,12 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     public Action<TimeSpan>? OnBarStarted { get; init; }
 
     /// <summary>A keyspace for a request that needs none.</summary>
-    public LeasedKeyspace AnyKeyspace => _all[0];
+    public LeasedKeyspace AnyKeyspace => _keyspaces.All[0];
 
     public void OnOffered(PendingOperation read, int shard, ReadOnlySpan<byte> key, int valueBytes)
     {
-        string keyspace = read.Keyspace;
-        if (!_keyspaces.TryGetValue(keyspace, out LeasedKeyspace? known) && _all.Length < CacheLease.MaxKeyspaces)
-        {
-            lock (_lock)
-            {
-                if (!_keyspaces.TryGetValue(keyspace, out known) && _all.Length < CacheLease.MaxKeyspaces)
-                {
-                    _all = [.. _all, known = new LeasedKeyspace(keyspace, _all.Length)];
-                    _keyspaces[keyspace] = known;
-                }
-            }
-        }
-
         long nowMs = clock.NowMs;
-        if (known is null || !known.TryOffer(nowMs) || !MayHold(nowMs))
+        if (_keyspaces.GetOrAdd(read.Keyspace, nowMs) is not { } known || !known.TryOffer(nowMs) || !MayHold(nowMs))
             return;
 
         // If the primary has declined to mark the key under a lease, it would decline again.
@@ -82,7 +67,7 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     }
 
     /// <summary>Returns a keyspace that a primary has offered, or null.</summary>
-    public LeasedKeyspace? FindKeyspace(string name) => _keyspaces.TryGetValue(name, out LeasedKeyspace? keyspace) ? keyspace : null;
+    public LeasedKeyspace? FindKeyspace(string name) => _keyspaces.Find(name);
 
     /// <summary>Returns the entry that answers a linearizable get or peek, or null. It does not count the read.</summary>
     public NearEntry? Find(LeasedKeyspace keyspace, OperationKind kind, ReadOnlySpan<byte> key)
@@ -110,6 +95,7 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
             return null;
         }
 
+        keyspace.NoteRead(nowMs);
         renewal.NoteRead(nowMs);
         int seconds = (int)(nowMs / 1000);
         if (entry.IsFound && seconds - entry.ReportedAtSeconds >= ReportUseEverySeconds && renewal.TryNoteUse(key))
@@ -125,7 +111,7 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
 
     public PendingOperation? BeginFill(ShardSet shards, int shard, PendingOperation operation, int index, in Operation data)
     {
-        if (!_keyspaces.TryGetValue(operation.Keyspace, out LeasedKeyspace? keyspace) || dispatcher.Router.FindLocal(shard) is not null)
+        if (_keyspaces.Find(operation.Keyspace) is not { } keyspace || dispatcher.Router.FindLocal(shard) is not null)
             return null;
         LeaseRenewal renewal = RenewalsOf(shards).ByShard[shard];
         long nowMs = clock.NowMs;
@@ -137,6 +123,7 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
         {
             keyspace.CountMiss();
             dispatcher.Meter.Reads.CountLeased(entries is not null ? LeasedOutcome.Miss : LeasedOutcome.NoLease);
+            keyspace.NoteRead(nowMs);
             renewal.NoteRead(nowMs);
             renewal.Start(nowMs);
         }
@@ -152,7 +139,7 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     /// <summary>Returns whether the client may ask for leases.</summary>
     public bool MayHold(long nowMs) => !_isClosed && !dispatcher.IsClosed && nowMs >= Volatile.Read(ref _barredUntilMs);
 
-    public LeasedKeyspace[] OfferedKeyspaces() => Array.FindAll(_all, static keyspace => keyspace.IsOffered);
+    public LeasedKeyspace[] OfferedKeyspaces() => Array.FindAll(_keyspaces.All, static keyspace => keyspace.IsOffered);
 
     public void OnRefused(LeasedKeyspace keyspace, CacheAccess access, long nowMs)
     {

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using Grid.Client;
 using Grid.Client.Hosting;
 using Grid.Client.Near;
+using Grid.Formats.Operations;
 using Xunit;
 
 namespace Grid.Tests.Client.Near;
@@ -9,7 +10,9 @@ namespace Grid.Tests.Client.Near;
 /// <summary>Tests what a client's leased cache keeps, and what its hits cost.</summary>
 public sealed class LeasedCacheTests
 {
-    private readonly LeasedRig _rig = new("catalog", "flags");
+    private static readonly string[] Tenants = [.. Enumerable.Range(0, CacheLease.MaxKeyspaces).Select(static tenant => $"tenant-{tenant}")];
+
+    private readonly LeasedRig _rig = new(["catalog", "flags", .. Tenants]);
 
     [Fact]
     public void Hits_share_immutable_values_and_allocate_nothing()
@@ -101,6 +104,31 @@ public sealed class LeasedCacheTests
         _rig.Run(writer.GetKeyspace("flags").ClearAsync());
         Assert.False(_rig.Run(flags.GetAsync("k")).Found);
         Assert.Equal(0, _rig.Count(() => catalog.GetAsync("k")));
+    }
+
+    [Fact]
+    public void At_the_limit_a_new_keyspace_replaces_only_an_unused_one()
+    {
+        IGrid client = _rig.Connect();
+        IKeyspace<string, string>[] tenants = Array.ConvertAll(Tenants, name => client.GetKeyspace<string, string>(name));
+        IKeyspace<string, string> catalog = client.GetKeyspace<string, string>("catalog");
+        foreach (IKeyspace<string, string> keyspace in tenants.Append(catalog))
+        {
+            _rig.Run(keyspace.SetAsync("k", keyspace.Name));
+            _rig.Run(keyspace.GetAsync("k"));
+        }
+
+        _rig.Wait(1000);
+        Assert.Equal(1, _rig.Count(() => catalog.GetAsync("k")));
+        _rig.Wait(LeasedKeyspaces.UnusedMs);
+        Assert.All(tenants[1..], tenant => Assert.Equal(0, _rig.Count(() => tenant.GetAsync("k"))));
+
+        // The current lease still has the entries of the replaced keyspace.
+        Assert.All([catalog, catalog, tenants[0]], keyspace => Assert.Equal(keyspace.Name, _rig.Run(keyspace.GetAsync("k")).Value));
+        Cache(catalog, "k");
+        Assert.All(tenants[1..], tenant => Assert.Equal(0, _rig.Count(() => tenant.GetAsync("k"))));
+        _rig.Wait(2 * LeasedKeyspaces.UnusedMs);
+        Cache(tenants[0], "k");
     }
 
     private long MeasureHit<T>(IGrid client, string key, T value)
