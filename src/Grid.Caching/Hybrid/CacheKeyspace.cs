@@ -1,6 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Grid.Client;
+using Grid.Client.Keyspaces;
+using Grid.Client.Near;
+using Grid.Client.Operations;
+using Grid.Formats.Operations;
 
 namespace Grid.Caching.Hybrid;
 
@@ -15,6 +19,8 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
     /// <summary>Leaves room for the prefixes of entry keys and lock names.</summary>
     private const int MaxKeyBytes = GridLimits.KeyBytesMax - 256;
 
+    private const int MaxStackBytes = 256;
+
     /// <summary>A factory that runs for longer than this can store a value that it computed before a removal.</summary>
     private static readonly TimeSpan TombstoneLifetime = TimeSpan.FromMinutes(1);
 
@@ -24,7 +30,13 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
     private static readonly CallOptions Linearizable = new() { ReadMode = ReadMode.Linearizable };
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
+    private static readonly ResultReader<Guid> Mark = static (_, in result) =>
+        result.Value.Length == CachedEntry.MarkLength ? new Guid(result.Value) : Guid.Empty;
+
     public IKeyspace All { get; } = grid.GetKeyspace(options.Keyspace, options.KeyspaceOptions);
+
+    /// <summary>The calls of Grid's own keyspace, which can read without allocating, or null for a mock.</summary>
+    private KeyspaceCalls? Calls => field ??= Keyspace.TryOf(All)?.Calls;
 
     /// <summary>Returns whether a key fits in the grid: it must be 1 to 65,280 bytes of valid UTF-8.</summary>
     public static bool CanStore([NotNullWhen(true)] string? key)
@@ -57,6 +69,25 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
     public ValueTask<GridEntry<byte[]>> GetAsync(string key, CancellationToken token) =>
         All.GetEntryAsync(Name(EntryPrefix, key), Linearizable, token);
 
+    /// <summary>Returns whether the keyspace has <see cref="KeyspaceSettings.LeasedCache"/>, by asking the primary of a tag.</summary>
+    public Task<bool> IsLeasedAsync(string tag, CancellationToken token) => Calls is { } calls
+        ? LeaseProbe.IsOfferedAsync(calls.Dispatcher, calls.Name, Name(TagPrefix, tag), calls.Settings(Linearizable), token)
+        : Task.FromResult(false);
+
+    /// <summary>Returns the version of an entry or its tombstone, or 0. Only for a keyspace with leases.</summary>
+    public ValueTask<ulong> GetVersionAsync(string key, CancellationToken token) =>
+        ReadAsync(OperationKind.Peek, EntryPrefix, key, Readers.Version, token);
+
+    /// <summary>Returns the mark of a tag, or an empty one. Only for a keyspace with leases.</summary>
+    public ValueTask<Guid> GetCurrentMarkAsync(string tag, CancellationToken token) => ReadAsync(OperationKind.Get, TagPrefix, tag, Mark, token);
+
+    /// <summary>Gives a key without an entry a tombstone, and returns its version. Returns 0 if the key has an entry or a tombstone.</summary>
+    public async ValueTask<ulong> AddTombstoneAsync(string key, TimeSpan minLifetime, CancellationToken token)
+    {
+        SetOptions ifAbsent = SetOptions.IfAbsent with { TimeToLive = minLifetime > TombstoneLifetime ? minLifetime : TombstoneLifetime };
+        return (await SetAsync(key, CachedEntry.Removed.ToArray(), ifAbsent, token).ConfigureAwait(false)).Version;
+    }
+
     public ValueTask<SetResult> SetAsync(string key, byte[] entry, SetOptions condition, CancellationToken token) =>
         All.SetAsync(Name(EntryPrefix, key), entry, condition, default, token);
 
@@ -82,6 +113,14 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
 
     /// <summary>Parses the key of a change into an entry's key or a tag.</summary>
     public static (bool IsTag, string Name) Read(ReadOnlySpan<byte> key) => (key[0] == TagPrefix, Utf8.GetString(key[1..]));
+
+    private ValueTask<T> ReadAsync<T>(OperationKind kind, byte prefix, string name, ResultReader<T> reader, CancellationToken token)
+    {
+        Span<byte> key = stackalloc byte[MaxStackBytes];
+        key[0] = prefix;
+        key = Utf8.TryGetBytes(name, key[1..], out int length) ? key[..(1 + length)] : Name(prefix, name);
+        return Calls!.Read(kind, key, reader, null, Linearizable, token);
+    }
 
     private static byte[] Name(byte prefix, string name)
     {

@@ -15,10 +15,11 @@ internal readonly record struct TagMark(string Tag, Guid Mark);
 /// <param name="Value">The serialized value; null if the value is null.</param>
 internal sealed record CachedEntry(TagMark[] Tags, ReadOnlyMemory<byte>? Value)
 {
+    public const int MarkLength = 16;
+
     private const byte RemovedKind = 0;
     private const byte ValueKind = 1;
     private const byte NullKind = 2;
-    private const int MarkLength = 16;
 
     /// <summary>
     /// The tombstone of a recently removed entry. It stops a factory that started before the removal from storing its result.
@@ -27,6 +28,12 @@ internal sealed record CachedEntry(TagMark[] Tags, ReadOnlyMemory<byte>? Value)
 
     /// <summary>The deserialized value, if its type is immutable and callers can share it.</summary>
     public object? Shared { get; set; }
+
+    /// <summary>
+    /// The version that the key must have in the grid for this entry to be current, or 0 if that is unknown. It is set only in a keyspace
+    /// with leases, before other threads see the entry.
+    /// </summary>
+    public ulong Version { get; set; }
 
     /// <summary>The last type for which the value is known to have all members, or null.</summary>
     public Type? CompleteAs { get; set; }

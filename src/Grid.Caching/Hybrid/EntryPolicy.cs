@@ -15,6 +15,9 @@ internal readonly record struct EntryPolicy(HybridCacheEntryFlags Flags, TimeSpa
     /// <summary>Tests whether the caller can deserialize an entry. It is null until one has failed, so that a hit is read once.</summary>
     public Predicate<CachedEntry>? IsReadable { get; init; }
 
+    /// <summary>Whether the caller has already waited for one load, so that any other began after its call.</summary>
+    public bool HasWaitedForLoad { get; init; }
+
     /// <summary>Whether a new value is written to the grid.</summary>
     public bool WritesToGrid => !Has(HybridCacheEntryFlags.DisableDistributedCacheWrite) && Expiration > TimeSpan.Zero;
 

@@ -29,11 +29,12 @@ internal sealed partial class GridHybridCache
 
         CachedEntry? created = null;
         T refused = default!;
+        bool isOwnLoad = !mayCreate;
         LoadKind kind = new(policy.Flags, policy.IsReadable is null ? null : typeof(T));
 
         // A load that does not run the factory is not shared.
         Task<CachedEntry?> load = mayCreate
-            ? _loads.RunAsync(key, kind, token => LoadExclusivelyAsync(key, CreateAsync, policy, tags, token), cancellationToken)
+            ? _loads.RunAsync(key, kind, StartLoad, cancellationToken)
             : LoadAsync(key, CreateAsync, policy, tags, cancellationToken);
         CachedEntry? entry = await load.ConfigureAwait(false);
         if (entry is null)
@@ -43,13 +44,27 @@ internal sealed partial class GridHybridCache
         if (entry.Refusal is not null)
             return ReferenceEquals(entry, created) ? refused : await factory(state, cancellationToken).ConfigureAwait(false);
 
+        // Rule H2: a load that began before this call may have missed a change that had already returned.
+        bool mayBeStale = _isLeased && !isOwnLoad && !policy.HasWaitedForLoad;
+        if (mayBeStale && !await IsCurrentAsync(key, entry, cancellationToken).ConfigureAwait(false))
+        {
+            EntryPolicy again = policy with { HasWaitedForLoad = true };
+            return await GetOrLoadAsync(key, state, factory, form, again, tags, cancellationToken).ConfigureAwait(false);
+        }
+
         // Another load cannot help if the factory's own result is unreadable.
         if (ReferenceEquals(entry, created) || policy.IsReadable is not null)
             return form.Read(entry);
         if (TryRead(form, entry, out T found))
             return found;
-        EntryPolicy checking = policy with { IsReadable = stored => TryRead(form, stored, out _) };
+        EntryPolicy checking = policy with { IsReadable = stored => TryRead(form, stored, out _), HasWaitedForLoad = false };
         return await GetOrLoadAsync(key, state, factory, form, checking, tags, cancellationToken).ConfigureAwait(false);
+
+        Task<CachedEntry?> StartLoad(CancellationToken token)
+        {
+            isOwnLoad = true;
+            return LoadExclusivelyAsync(key, CreateAsync, policy, tags, token);
+        }
 
         async ValueTask<CachedEntry> CreateAsync(TagMark[] marks, CancellationToken token)
         {
@@ -101,6 +116,7 @@ internal sealed partial class GridHybridCache
         await WaitForWatchAsync(token).ConfigureAwait(false);
         LocalCacheLevel<CachedEntry>.Stamp before = _entries.Begin(key);
         GridEntry<byte[]> stored = default;
+        ulong version;
         TagMark[] marks;
         bool reads = !policy.Has(HybridCacheEntryFlags.DisableDistributedCacheRead);
         try
@@ -112,7 +128,8 @@ internal sealed partial class GridHybridCache
             if (policy.Has(HybridCacheEntryFlags.DisableUnderlyingData))
                 return null;
 
-            // Read the marks first, so that removing a tag while the factory runs invalidates its result.
+            // Read these first, so that removing the key or a tag while the factory runs invalidates its result.
+            version = reads ? stored.Version : await FindVersionAsync(key, token).ConfigureAwait(false);
             marks = await MarksAsync(tags, token).ConfigureAwait(false);
         }
         catch (GridException unreachable)
@@ -143,10 +160,10 @@ internal sealed partial class GridHybridCache
         }
 
         SetOptions condition = !reads ? default : stored.Found ? SetOptions.IfVersion(stored.Version) : SetOptions.IfAbsent;
-        if (!policy.WritesToGrid)
-            _entries.Put(key, before, created, 0, SizeOf(created), policy.LocalLifetime(policy.Expiration));
+        if (policy.WritesToGrid && Encode(key, created) is { } bytes)
+            await StoreAsync(key, before, created, bytes, condition, policy, token).ConfigureAwait(false);
         else
-            await StoreAsync(key, before, created, condition, policy, token).ConfigureAwait(false);
+            await KeepOnlyLocallyAsync(key, before, created, version, policy, token).ConfigureAwait(false);
         return created;
     }
 
@@ -171,29 +188,32 @@ internal sealed partial class GridHybridCache
         // A clock that the application supplies decides expiry. The system clock does not, because it can differ from the grid's.
         if (remaining <= TimeSpan.Zero && _time != TimeProvider.System)
             return null;
-        _entries.Put(key, before, found, stored.Version, SizeOf(found), policy.LocalLifetime(remaining));
+        Keep(key, before, found, stored.Version, policy.LocalLifetime(remaining));
         return found;
+    }
+
+    /// <summary>Serializes an entry, or returns null if it is too large for the grid.</summary>
+    private byte[]? Encode(string key, CachedEntry created)
+    {
+        byte[] entry = created.Write();
+        if (entry.Length <= GridLimits.ValueBytesMax)
+            return entry;
+        LogTooLarge(key, entry.Length);
+        return null;
     }
 
     /// <summary>
     /// Stores a factory's result unless the entry has changed. A failure is only logged, so the caller still gets the value.
     /// </summary>
     private async ValueTask StoreAsync(
-        string key, LocalCacheLevel<CachedEntry>.Stamp before, CachedEntry created, SetOptions condition, EntryPolicy policy, CancellationToken token)
+        string key, LocalCacheLevel<CachedEntry>.Stamp before, CachedEntry created, byte[] entry, SetOptions condition, EntryPolicy policy,
+        CancellationToken token)
     {
-        byte[] entry = created.Write();
-        if (entry.Length > GridLimits.ValueBytesMax)
-        {
-            LogTooLarge(key, entry.Length);
-            _entries.Put(key, before, created, 0, SizeOf(created), policy.LocalLifetime(policy.Expiration));
-            return;
-        }
-
         try
         {
             SetResult set = await _grid.SetAsync(key, entry, condition with { TimeToLive = policy.Expiration }, token).ConfigureAwait(false);
             if (set.Applied)
-                _entries.Put(key, before, created, set.Version, SizeOf(created), policy.LocalLifetime(policy.Expiration));
+                Keep(key, before, created, set.Version, policy.LocalLifetime(policy.Expiration));
         }
         catch (GridException notStored)
         {

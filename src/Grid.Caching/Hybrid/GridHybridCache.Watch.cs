@@ -30,7 +30,7 @@ internal sealed partial class GridHybridCache
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
     /// <summary>
-    /// Watches the keyspace until the cache is disposed. The local cache retains entries only while the watch is running.
+    /// Keeps the local cache current until it is disposed. It retains entries only while the watch is running, or the keyspace has leases.
     /// </summary>
     private async Task WatchAsync()
     {
@@ -45,12 +45,10 @@ internal sealed partial class GridHybridCache
         {
             try
             {
-                ChangePosition now = await _grid.All.GetPositionAsync(default, closing).ConfigureAwait(false);
-                SetWatching(true);
-                await foreach (GridChange<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> change in
-                    _grid.All.WatchAsync(new WatchOptions { Position = now, SilentAfter = MaxSilence }, closing).ConfigureAwait(false))
+                if (await _grid.IsLeasedAsync(AllEntries, closing).ConfigureAwait(false)
+                    || await WatchUntilLeasedAsync(closing).ConfigureAwait(false))
                 {
-                    Invalidate(change);
+                    await UseLeasesAsync(closing).ConfigureAwait(false);
                 }
             }
             catch (OperationCanceledException) when (closing.IsCancellationRequested)
@@ -76,6 +74,29 @@ internal sealed partial class GridHybridCache
             }
 
             await Task.Delay(RetryDelay, _time, closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Applies the changes of the keyspace. Returns true when it has got leases.</summary>
+    private async Task<bool> WatchUntilLeasedAsync(CancellationToken closing)
+    {
+        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(closing);
+        Task leased = WaitForSettingAsync(isLeased: true, probes: 1, ending.Token), watch = ApplyChangesAsync(ending.Token);
+        Task first = await Task.WhenAny(watch, leased).ConfigureAwait(false);
+        await ending.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAll(watch, leased).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await first.ConfigureAwait(false);
+        return first == leased;
+    }
+
+    private async Task ApplyChangesAsync(CancellationToken token)
+    {
+        ChangePosition now = await _grid.All.GetPositionAsync(default, token).ConfigureAwait(false);
+        SetWatching(true);
+        await foreach (GridChange<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> change in
+            _grid.All.WatchAsync(new WatchOptions { Position = now, SilentAfter = MaxSilence }, token).ConfigureAwait(false))
+        {
+            Invalidate(change);
         }
     }
 

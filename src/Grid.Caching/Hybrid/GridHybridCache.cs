@@ -8,7 +8,7 @@ using Microsoft.Extensions.Options;
 
 namespace Grid.Caching.Hybrid;
 
-/// <summary>A <c>HybridCache</c> with the grid as its second level, and a first level in memory that the change feed invalidates.</summary>
+/// <summary>A <c>HybridCache</c> with the grid as its second level, and a first level in memory that changes or leases keep current.</summary>
 /// <remarks>
 /// Thread-safe. A factory's result is stored only if the entry is unchanged since before the factory ran, and it carries the marks that its
 /// tags had then. The exception is a load with <c>DisableDistributedCacheRead</c>: as in .NET's cache, it stores its result
@@ -35,7 +35,7 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
     private readonly CacheSerializers _forms;
     private readonly LocalCacheLevel<CachedEntry> _entries;
     private readonly LocalCacheLevel<Guid> _tags;
-    private readonly PendingLoads _loads = new();
+    private readonly PendingLoads _loads;
     private readonly ConcurrentDictionary<Type, bool> _unreadableTypes = new();
     private readonly ILogger<GridHybridCache> _logger;
     private readonly RepeatedEvents _failures;
@@ -48,8 +48,14 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
     private volatile TagMark[] _unknownTags = CreateUnknownTags();
 
     public GridHybridCache(
-        IGrid grid, IOptions<GridHybridCacheOptions> options, IServiceProvider services, ILogger<GridHybridCache> logger, TimeProvider? time = null)
+        IGrid grid,
+        IOptions<GridHybridCacheOptions> options,
+        IServiceProvider services,
+        ILogger<GridHybridCache> logger,
+        TimeProvider? time = null,
+        PendingLoads? loads = null)
     {
+        _loads = loads ?? new PendingLoads();
         _options = options.Value;
         _logger = logger;
         _time = time ?? TimeProvider.System;
@@ -74,10 +80,15 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         cancellationToken.ThrowIfCancellationRequested();
         ValueForm<T> form = _forms.Of<T>();
         EntryPolicy policy = _defaults.With(options);
-        bool readsLocal = !policy.Has(HybridCacheEntryFlags.DisableLocalCacheRead);
-        return readsLocal && key is not null && TryGetLocal(key, out CachedEntry? entry) && TryRead(form, entry!, out T value)
-            ? new ValueTask<T>(value)
-            : GetOrLoadAsync(key, state, factory, form, policy, tags, cancellationToken);
+        if (!policy.Has(HybridCacheEntryFlags.DisableLocalCacheRead) && key is not null && _entries.TryGet(key, out CachedEntry? entry))
+        {
+            if (entry!.Version != 0)
+                return GetIfCurrentAsync(key, entry, state, factory, form, policy, tags, cancellationToken);
+            if (!_isLeased && HasWatchedMarks(entry) && TryRead(form, entry, out T value))
+                return new ValueTask<T>(value);
+        }
+
+        return GetOrLoadAsync(key, state, factory, form, policy, tags, cancellationToken);
     }
 
     public override async ValueTask SetAsync<T>(
@@ -112,14 +123,17 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         // The local entry is obsolete even if the outcome of the write is unknown.
         _entries.OnChanged(key, ulong.MaxValue);
         LocalCacheLevel<CachedEntry>.Stamp before = _entries.Begin(key);
-        ulong version = 0;
         if (policy.WritesToGrid)
         {
             SetOptions expiry = SetOptions.ExpireAfter(policy.Expiration);
-            version = (await _grid.SetAsync(key, entry.Write(), expiry, cancellationToken).ConfigureAwait(false)).Version;
+            SetResult set = await _grid.SetAsync(key, entry.Write(), expiry, cancellationToken).ConfigureAwait(false);
+            Keep(key, before, entry, set.Version, policy.LocalLifetime(policy.Expiration));
         }
-
-        _entries.Put(key, before, entry, version, SizeOf(entry), policy.LocalLifetime(policy.Expiration));
+        else
+        {
+            ulong version = await FindVersionAsync(key, cancellationToken).ConfigureAwait(false);
+            await KeepOnlyLocallyAsync(key, before, entry, version, policy, cancellationToken).ConfigureAwait(false);
+        }
 
         // A load that started during the write may have read the previous value.
         _loads.Forget(key);
@@ -165,12 +179,23 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
             await RemoveAsync(key, token).ConfigureAwait(false);
     }
 
-    /// <summary>Returns an entry from memory if none of its tags has been removed.</summary>
-    private bool TryGetLocal(string key, out CachedEntry? entry)
+    private async ValueTask<T> GetIfCurrentAsync<TState, T>(
+        string key,
+        CachedEntry entry,
+        TState state,
+        Func<TState, CancellationToken, ValueTask<T>> factory,
+        ValueForm<T> form,
+        EntryPolicy policy,
+        IEnumerable<string>? tags,
+        CancellationToken token) =>
+        await IsCurrentAsync(key, entry, token).ConfigureAwait(false) && TryRead(form, entry, out T value)
+            ? value
+            : await GetOrLoadAsync(key, state, factory, form, policy, tags, token).ConfigureAwait(false);
+
+    /// <summary>Returns whether the change feed has reported no removal of an entry's tags.</summary>
+    private bool HasWatchedMarks(CachedEntry entry)
     {
-        if (!_entries.TryGet(key, out entry))
-            return false;
-        if (entry!.Tags is [{ Tag: "" }])
+        if (entry.Tags is [{ Tag: "" }])
             return entry.Tags == _unknownTags;
         foreach (TagMark tag in entry.Tags)
         {
@@ -230,6 +255,12 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
     /// <summary>Returns the mark of a tag, from memory if possible.</summary>
     private async ValueTask<Guid> MarkAsync(string tag, bool adds, CancellationToken token)
     {
+        if (_isLeased)
+        {
+            (Guid current, ulong found) = await _grid.FindMarkAsync(tag, token).ConfigureAwait(false);
+            return found != 0 || !adds ? current : (await _grid.GetMarkAsync(tag, token).ConfigureAwait(false)).Mark;
+        }
+
         if (_tags.TryGet(tag, out Guid mark))
             return mark;
         LocalCacheLevel<Guid>.Stamp before = _tags.Begin(tag);

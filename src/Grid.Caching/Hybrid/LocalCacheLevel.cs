@@ -3,7 +3,7 @@ using Microsoft.Extensions.Internal;
 
 namespace Grid.Caching.Hybrid;
 
-/// <summary>A node's in-memory cache of the grid's entries. It retains entries only while the node watches the change feed.</summary>
+/// <summary>A node's in-memory cache of the grid's entries.</summary>
 /// <remarks>
 /// <para>
 /// Thread-safe. A load can read an old value just before its change arrives, and insert it just after. To prevent that, a change first
@@ -58,7 +58,7 @@ internal sealed class LocalCacheLevel<T>(long maxSize, TimeProvider time) : IDis
             PutUnwatched(key, before, item, version, size, lifetime);
     }
 
-    /// <summary>Caches an item even while changes are not watched. The item can become stale, so its lifetime must be short.</summary>
+    /// <summary>Caches an item even while changes are not watched. Its lifetime must be short, unless each hit checks it.</summary>
     public void PutUnwatched(string key, Stamp before, T item, ulong version, long size, TimeSpan lifetime)
     {
         if (lifetime <= TimeSpan.Zero || IsStale(key, before, version))

@@ -12,7 +12,8 @@ internal readonly record struct LoadKind(HybridCacheEntryFlags Flags, Type? Read
 /// Thread-safe. Only callers with the same flags share a load, so a caller that asks for a fresh value never gets a cached one. The first
 /// caller's factory runs with a token that is canceled when no caller is waiting any more.
 /// </remarks>
-internal sealed class PendingLoads
+/// <param name="resumption">How callers resume. Only a test without a thread pool runs them on the load's thread.</param>
+internal sealed class PendingLoads(TaskCreationOptions resumption = TaskCreationOptions.RunContinuationsAsynchronously)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<string, List<PendingLoad>> _byKey = new(StringComparer.Ordinal);
@@ -32,7 +33,7 @@ internal sealed class PendingLoads
             pending = ofKey.Find(other => other.Kind == kind);
             starts = pending is null;
             if (starts)
-                ofKey.Add(pending = new PendingLoad(kind, new CancellationTokenSource()));
+                ofKey.Add(pending = new PendingLoad(kind, new CancellationTokenSource(), resumption));
             pending!.Callers++;
         }
 
@@ -78,9 +79,9 @@ internal sealed class PendingLoads
         pending.Abandon();
     }
 
-    private sealed class PendingLoad(LoadKind kind, CancellationTokenSource abandoned)
+    private sealed class PendingLoad(LoadKind kind, CancellationTokenSource abandoned, TaskCreationOptions resumption)
     {
-        private readonly TaskCompletionSource<CachedEntry?> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource<CachedEntry?> _completion = new(resumption);
 
         public LoadKind Kind => kind;
 

@@ -60,7 +60,7 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
             return;
 
         // If the primary has declined to mark the key under a lease, it would decline again.
-        bool lackedLease = read is not (LeasedFill or BackgroundRead) && !read.IsShardBound && dispatcher.Router.FindLocal(shard) is null;
+        bool lackedLease = read is not (LeasedFill or BackgroundRead or LeaseProbe) && dispatcher.Router.FindLocal(shard) is null;
         int bytes = NearEntry.OverheadBytes + key.Length + valueBytes;
         if (lackedLease && bytes <= store.MaxEntryBytes && _deferred.TryAdd(known, read.Kind, key, bytes, nowMs))
             EnsureTicking();

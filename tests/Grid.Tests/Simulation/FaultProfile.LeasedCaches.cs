@@ -6,6 +6,9 @@ internal static partial class FaultProfile
     /// <summary>Clients cache under leases. They pause, are cut off and drift, in addition to the random faults of the plan.</summary>
     public const string LeasedCaches = "LeasedCaches";
 
+    /// <summary>The same clients also use <c>HybridCache</c>.</summary>
+    public const string HybridCaches = "HybridCaches";
+
     /// <summary>The profiles that also run with holders, under the name that <see cref="WithHolders(string)"/> returns.</summary>
     public static IEnumerable<string> ForHolders =>
         [Placements, Losses, Power, Quiet, Pauses, Callers, Transactions, TransactionFailovers, PersistedTransactions, ReplicaReads];
@@ -13,6 +16,8 @@ internal static partial class FaultProfile
     private static (string[] Names, Func<SimPlan, SimPlan> Change)[] LeasedCacheProfiles =>
     [
         ([LeasedCaches], WithHolders),
+        ([HybridCaches], plan => HybridWorkload.AddTo(WithHolders(Failovers(plan)))),
+        (["IgnoresEntryVersion", "IgnoresTagMarks", "SharesEarlierLoad"], plan => HybridWorkload.AddTo(HolderFaults(plan))),
         ([
             "CommitsPastHolders", "MarksNoKey", "CachesPastLease", "CountsLeaseFromResponse", "SkipsInvalidations", "IgnoresClear",
             "AcknowledgesAll", "WaitsForNoLease", "KeepsEntriesOfOldSession", "ReturnsLeaseWithEntries", "CachesExpiredEntry",
@@ -69,7 +74,8 @@ internal static partial class FaultProfile
         HolderFaultMs = 1500,
         Primary = plan.Primary with
         {
-            LeasedCaches = new HashSet<string>(["ks0", "ks1", "new0", ListHistory.Keyspace, .. Enumerable.Range(1, 6).Select(OwnKeyspace)]),
+            LeasedCaches = new HashSet<string>(
+                ["ks0", "ks1", "new0", ListHistory.Keyspace, HybridWorkload.Keyspace, .. Enumerable.Range(1, 6).Select(OwnKeyspace)]),
             CacheWriteIntervalMs = plan.Keys % 4 == 0 ? 100 : 0,
             CacheBarMs = 100,
         },

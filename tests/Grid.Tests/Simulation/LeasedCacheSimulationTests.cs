@@ -27,6 +27,11 @@ public sealed class LeasedCacheSimulationTests(ITestOutputHelper output)
             .Expect(timesPerSeed: 0, "CacheHit");
 
     [Fact]
+    public void A_hybrid_cache_is_never_stale() =>
+        SeedRun.Pass(output, seeds: 4, static plan => FaultProfile.For(FaultProfile.HybridCaches, plan))
+            .Expect(timesPerSeed: 5, "HybridHit", "HybridMiss", "HybridInvalidated");
+
+    [Fact]
     public void Messages_grow_in_proportion_to_the_holders()
     {
         double[] perHolder = [.. ((int[])[5, 20, 100]).Select(MeasureRequestsPerHolder)];
