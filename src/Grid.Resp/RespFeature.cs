@@ -79,7 +79,8 @@ internal sealed class RespFeature : IAsyncDisposable
         Get<IGrainFactory>(),
         Get<Serializer>(),
         Get<TimeProvider>(),
-        CreateLogger("Resp.Data.RespData"));
+        CreateLogger("Resp.Data.RespData"),
+        _services);
 
     private RespServer CreateServer()
     {

@@ -1,6 +1,9 @@
+using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
 using Grid.Client.Near;
 using Grid.Client.Pipelines;
+using Grid.Client.Telemetry;
+using Grid.Transport.Telemetry;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -19,6 +22,7 @@ internal static partial class LeasedCacheHosting
         ILogger? logger = services.GetService<ILogger<IGrid>>();
         LeasedCache cache = new(dispatcher, near.Store, near.Clock)
         {
+            Meter = ReadMeter.Of(services.GetService<IMeterFactory>()?.Create(GridTelemetry.MeterName)),
             OnDenied = logger is null ? null : keyspace => LogDenied(logger, keyspace),
             OnBarStarted = logger is null ? null : duration => LogBarred(logger, (int)Math.Ceiling(duration.TotalSeconds)),
         };

@@ -50,6 +50,16 @@ internal sealed class CachedReads(NearKeyspace? near, LeasedCache? leases, strin
         return true;
     }
 
+    /// <summary>Answers a linearizable get for a caller that needs no conversion. Returns false if it must start a call.</summary>
+    public bool TryGet(scoped ReadOnlySpan<byte> key, out OperationResult result)
+    {
+        NearEntry? entry = Find(OperationKind.Get, key, stalenessMs: 0);
+        result = entry is null ? default : entry.ToResult(OperationKind.Get);
+        if (entry is not null)
+            CountHit(entry);
+        return entry is not null;
+    }
+
     private NearEntry? Find(OperationKind kind, ReadOnlySpan<byte> key, int stalenessMs) =>
         near?.Find(kind, key, stalenessMs) ?? (FindLeased() is { } leased ? leases!.Find(leased, kind, key) : null);
 

@@ -41,6 +41,8 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
 
     public NearClock Clock => clock;
 
+    public ReadMeter Meter { get; init; } = dispatcher.Meter.Reads;
+
     /// <summary>Identifies this process to operators.</summary>
     public string HolderName { get; init; } = $"{Environment.MachineName}:{Environment.ProcessId}";
 
@@ -106,7 +108,7 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     public void CountHit(LeasedKeyspace keyspace)
     {
         keyspace.CountHit();
-        dispatcher.Meter.Reads.CountLeased(LeasedOutcome.Hit);
+        Meter.CountLeased(LeasedOutcome.Hit);
     }
 
     public PendingOperation? BeginFill(ShardSet shards, int shard, PendingOperation operation, int index, in Operation data)
@@ -122,7 +124,7 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
         if (keyspace.IsOffered && operation is not BackgroundRead)
         {
             keyspace.CountMiss();
-            dispatcher.Meter.Reads.CountLeased(entries is not null ? LeasedOutcome.Miss : LeasedOutcome.NoLease);
+            Meter.CountLeased(entries is not null ? LeasedOutcome.Miss : LeasedOutcome.NoLease);
             keyspace.NoteRead(nowMs);
             renewal.NoteRead(nowMs);
             renewal.Start(nowMs);

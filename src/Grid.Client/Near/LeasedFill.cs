@@ -20,6 +20,7 @@ internal sealed class LeasedFill : PendingOperation
         _placeholder = placeholder;
         _session = session;
         StandFor(caller, caller.Keyspace);
+        Order = caller.Order;
     }
 
     public override bool FollowsCache => _placeholder.IsPlaceholder;

@@ -48,7 +48,7 @@ internal sealed class ClientMeter
         _conflicts = _meter?.CreateCounter<long>(
             "grid.client.transaction.conflicts", "{attempt}", "Attempts of interactive transactions that read an entry that then changed.");
         NearCache = new NearCacheMeter(_meter);
-        Reads = new ReadMeter(_meter);
+        Reads = ReadMeter.Of(_meter);
     }
 
     public ReadMeter Reads { get; }

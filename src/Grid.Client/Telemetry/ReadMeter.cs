@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using System.Runtime.CompilerServices;
 using Grid.Formats.Operations;
 using Grid.Transport.Telemetry;
 
@@ -23,13 +24,15 @@ internal sealed class ReadMeter
     /// <summary>The names of the values of <see cref="ReadDecline"/> after the first.</summary>
     private static readonly string[] Reasons = ["no_copy", "earlier_call", "no_lease", "uncommitted", "busy", "needs_primary"];
     private static readonly string[] Outcomes = ["hit", "miss", "no_lease"];
+    private static readonly ConditionalWeakTable<Meter, ReadMeter> ByMeter = [];
+    private static readonly Lock ByMeterLock = new();
 
     private readonly StripedCounters _remote = new();
     private readonly StripedCounters _leased = new();
     private readonly ObservableCounter<long>? _remoteReads;
     private readonly ObservableCounter<long>? _leasedReads;
 
-    public ReadMeter(Meter? meter)
+    private ReadMeter(Meter? meter)
     {
         _remoteReads = meter?.CreateObservableCounter(
             "grid.client.remote.reads",
@@ -41,6 +44,13 @@ internal sealed class ReadMeter
             () => Measure(_leased, Outcomes),
             "{read}",
             "Reads of keyspaces with a leased cache that no copy in the process answered, by their outcome in the cache.");
+    }
+
+    /// <summary>Returns the counters of a meter. A silo's client and its Redis port share them, because each name has one instrument.</summary>
+    public static ReadMeter Of(Meter? meter)
+    {
+        lock (ByMeterLock)
+            return meter is null ? new ReadMeter(null) : ByMeter.GetValue(meter, static own => new ReadMeter(own));
     }
 
     public void CountRemote(ReadDecline reason)

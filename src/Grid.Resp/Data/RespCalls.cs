@@ -87,6 +87,13 @@ internal sealed class RespCalls(
             return;
         }
 
+        if (operation.Kind == OperationKind.Get && dispatcher.LeasedCache is { IsInUse: true }
+            && GetKeyspace(call.Keyspace).Calls.Cached.TryGet(operation.Key, out OperationResult cached))
+        {
+            pending.Accept(0, call.Shard, cached);
+            return;
+        }
+
         try
         {
             if (call.IsForShard)

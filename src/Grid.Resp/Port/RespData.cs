@@ -1,6 +1,8 @@
 using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Hosting;
+using Grid.Client.Near;
 using Grid.Client.Pipelines;
 using Grid.Client.Serialization;
 using Grid.Formats.Operations;
@@ -20,6 +22,7 @@ namespace Grid.Resp.Port;
 internal sealed partial class RespData : IRespData, IAsyncDisposable
 {
     private readonly OperationDispatcher _dispatcher;
+    private readonly LeasedCache? _leases;
     private readonly RespCalls _calls;
     private readonly IGrainFactory _grains;
     private readonly IRespSilo _silo;
@@ -35,13 +38,15 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
         IGrainFactory grains,
         Serializer serializer,
         TimeProvider time,
-        ILogger logger)
+        ILogger logger,
+        IServiceProvider services)
     {
         _silo = silo;
         _grains = grains;
         _configured = silo.RoutingApplied;
         IsPersisted = host.Settings.RespPersistedWrites || application.Durability == Durability.Persisted;
         GridClientOptions options = RespCalls.OptionsOf(application.Timeout, IsPersisted ? Durability.Persisted : Durability.Replicated);
+        options.MaxNearCacheBytes = application.MaxNearCacheBytes;
         Work = new ReaderWorkQueue(silo.Lanes, silo.Loops.TryPost, FindShard);
 
         // Threads choose their stripes by ID, so spare stripes make it less likely that two loops share one.
@@ -51,6 +56,8 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
         {
             OnElementsLost = (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
         };
+        _leases = options.MaxNearCacheBytes > 0 ? LeasedCacheHosting.Create(_dispatcher, new NearCache(_dispatcher), services) : null;
+        _dispatcher.LeasedCache = _leases;
         INodeSettings node = silo.Node;
         _calls = new RespCalls(
             _dispatcher, () => node.Current.Routing, () => host.Settings.MaxScriptMs, new OrleansGridSerializer(() => serializer));
@@ -109,6 +116,8 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        if (_leases is not null)
+            await _leases.CloseAsync().ConfigureAwait(false);
         await _dispatcher.DisposeAsync().ConfigureAwait(false);
         _calls.Close();
     }

@@ -43,12 +43,12 @@ internal static class ShardCommands
             ForwardCall(session, command, arguments, encoded);
     }
 
-    /// <summary>Runs GET, or SET without options, as the shard's own operation, which is faster but has no user to check.</summary>
+    /// <summary>Runs GET, or SET without options, as the shard's own operation, which is faster and can use the leased cache.</summary>
     public static void ForwardString(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {
         // Only a command records whether it has created its key.
         bool needsEvents = command.Spec!.CanWrite && session.Server.Events.Classes.ReportsNewKeys;
-        if (arguments.Count > 3 || needsEvents || session.Server.Users.PrincipalOf(session.State.User) != 0)
+        if (arguments.Count > 3 || needsEvents || NeedsShardToAuthorize(session, command.Spec))
         {
             Forward(session, command, arguments, encoded);
             return;
@@ -127,6 +127,11 @@ internal static class ShardCommands
     public static ReadOnlySpan<byte> CheckSize(ReadOnlySpan<byte> encoded) => encoded.Length <= GridLimits.ValueBytesMax
         ? encoded
         : throw CommandException.Limit($"a command can have at most {GridLimits.ValueBytesMax >> 20} MiB");
+
+    /// <summary>An operation has no user, so the port authorizes a get itself. The shard rejects a command and audits that.</summary>
+    private static bool NeedsShardToAuthorize(RespSession session, CommandSpec spec) =>
+        session.Server.Users.PrincipalOf(session.State.User) != 0
+        && (spec.CanWrite || session.Server.Missing(session.State, GridPermissions.Read, session.State.Keyspace) != GridPermissions.None);
 
     private static bool TryRunDirectly(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {

@@ -1,3 +1,5 @@
+using Grid.Tests.Simulation.Port;
+
 namespace Grid.Tests.Simulation;
 
 /// <content>The profiles in which clients cache keys under leases.</content>
@@ -9,6 +11,9 @@ internal static partial class FaultProfile
     /// <summary>The same clients also use <c>HybridCache</c>.</summary>
     public const string HybridCaches = "HybridCaches";
 
+    /// <summary>The Redis ports cache their database under leases.</summary>
+    public const string RedisHolders = "RedisHolders";
+
     /// <summary>The profiles that also run with holders, under the name that <see cref="WithHolders(string)"/> returns.</summary>
     public static IEnumerable<string> ForHolders =>
         [Placements, Losses, Power, Quiet, Pauses, Callers, Transactions, TransactionFailovers, PersistedTransactions, ReplicaReads];
@@ -16,6 +21,7 @@ internal static partial class FaultProfile
     private static (string[] Names, Func<SimPlan, SimPlan> Change)[] LeasedCacheProfiles =>
     [
         ([LeasedCaches], WithHolders),
+        ([RedisHolders, "PortHitsPastOwnWrite"], WithPortHolders),
         ([HybridCaches], plan => HybridWorkload.AddTo(WithHolders(Failovers(plan)))),
         (["IgnoresEntryVersion", "IgnoresTagMarks", "SharesEarlierLoad"], plan => HybridWorkload.AddTo(HolderFaults(plan))),
         ([
@@ -80,6 +86,18 @@ internal static partial class FaultProfile
             CacheBarMs = 100,
         },
     };
+
+    /// <summary>Only the ports have reads to cache, so the other clients stay few and slow.</summary>
+    private static SimPlan WithPortHolders(SimPlan plan)
+    {
+        SimPlan ports = PortWorkload.AddTo(AcrossShards(Failovers(plan)));
+        return ports with
+        {
+            NemesisMs = 1200,
+            HandOverMs = 1500,
+            Primary = ports.Primary with { LeasedCaches = new HashSet<string> { SimPort.Keyspace }, CacheWriteIntervalMs = 0, CacheBarMs = 100 },
+        };
+    }
 
     /// <summary>Turns the setting off and on at one silo after another.</summary>
     private static void ToggleSetting(World world) => world.After(world.Faults.Between(200, 1200) * 1000L, null, () =>

@@ -20,7 +20,7 @@ internal static partial class FaultProfile
         Placements, Losses, Founding, Power, BadDisks, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers,
         PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedLanes, MixedVersions, SlowShard, WriteBehind, WriteThrough,
         PersistedWriteBehind, PersistedWriteThrough, SlowSilos, PersistedSlowSilos, DemotedReplica, RedisChains,
-        BusyJoin, LargeKey, BusyDrain, Survivor, LimitedBandwidth, ReplicaReads, LeasedCaches, HybridCaches, Kills, Crashes,
+        BusyJoin, LargeKey, BusyDrain, Survivor, LimitedBandwidth, ReplicaReads, LeasedCaches, HybridCaches, RedisHolders, Kills, Crashes,
     ];
 
     /// <summary>Limits so small that most entries are evicted soon.</summary>

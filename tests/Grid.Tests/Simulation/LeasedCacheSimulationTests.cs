@@ -32,6 +32,14 @@ public sealed class LeasedCacheSimulationTests(ITestOutputHelper output)
             .Expect(timesPerSeed: 5, "HybridHit", "HybridMiss", "HybridInvalidated");
 
     [Fact]
+    public void A_redis_port_that_caches_is_never_stale_and_keeps_its_other_invariants()
+    {
+        SeedRun run = SeedRun.Pass(output, seeds: 3, static plan => FaultProfile.For(FaultProfile.RedisHolders, plan));
+        run.Expect(timesPerSeed: 20, "PortCacheHit");
+        run.Expect(timesPerSeed: 0.5, "PortChecked");
+    }
+
+    [Fact]
     public void Messages_grow_in_proportion_to_the_holders()
     {
         double[] perHolder = [.. ((int[])[5, 20, 100]).Select(MeasureRequestsPerHolder)];

@@ -14,6 +14,7 @@ internal sealed class PortWorkload : IWorkload
     private readonly PortJobs _jobs;
     private readonly PortFlags _flags;
     private readonly PortChains _chains;
+    private readonly PortCounts _counts;
     private readonly List<SimPort> _ports = [];
     private readonly List<PortConnection> _connections = [];
 
@@ -25,12 +26,14 @@ internal sealed class PortWorkload : IWorkload
         _jobs = new PortJobs(world, _random);
         _flags = new PortFlags(world, _random, Connect);
         _chains = new PortChains(world, _random, Connect);
+        _counts = new PortCounts(world, _random);
         Action<PortConnection>[] clients = hasChains ? [_chains.Write, _chains.Write, _chains.Write] :
         [
             _lists.Start, _lists.Start, _lists.Start, _lists.Start, _jobs.Produce, _jobs.Produce,
             _jobs.Consume, _jobs.Consume, _jobs.Consume, _jobs.Consume, _flags.Publish,
         ];
-        foreach (Action<PortConnection> start in clients)
+        int counters = world.Plan.Primary.LeasedCaches is null ? 0 : 6;
+        foreach (Action<PortConnection> start in clients.Concat(Enumerable.Repeat(_counts.Start, counters)))
             Think(start, connection: null);
         ResetDeadConnections();
     }
@@ -61,6 +64,7 @@ internal sealed class PortWorkload : IWorkload
         _jobs.Check(_ports);
         _flags.Check();
         _chains.Check();
+        _counts.Check();
         _world.Count("PortChecked");
     }
 

@@ -26,6 +26,7 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
     private readonly ClientIdRandom _random;
     private readonly OperationDispatcher _dispatcher;
     private readonly RespCalls _calls;
+    private readonly SimHolder? _holder;
 
     public SimPort(SimSilo silo, SimRandom random)
     {
@@ -44,6 +45,8 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
         {
             OnElementsLost = (_, _) => HasReportedLoss = true,
         };
+        if (_world.Plan.Primary.LeasedCaches?.Contains(Keyspace) is true)
+            _holder = new SimHolder(_world, id: -_world.Holders.Count, silo, _dispatcher);
         _dispatcher.Cluster.BeginOpening();
 
         SimPortSettings settings = new() { RespOrderedWrites = random.Chance(0.2), ClientRequestsMax = random.Chance(0.2) ? 3 : 0 };
@@ -91,6 +94,7 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
         if (call is CallGroup)
             OnGroup(call.Shard);
         _calls.Send(call, operation);
+        _holder?.CountHits("PortCacheHit");
     }
 
     public IKeyspace GetKeyspace(string name) => _calls.GetKeyspace(name);
