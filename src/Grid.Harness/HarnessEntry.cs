@@ -43,6 +43,7 @@ internal static class HarnessEntry
             ChaosApplication.Parse(application).RunSiloAsync(int.Parse(silo, CultureInfo.InvariantCulture)),
         [ChaosApplication.SubscriberCommand, string application, string key] => ChaosApplication.Parse(application).RunSubscriberAsync(key),
         [EmbeddedApplication.Command, string folder, .. string[] settings] => EmbeddedApplication.RunAsync(folder, settings),
+        [CacheClient.Command, "exit", .. string[] settings] => CacheClient.ReadAndExitAsync(settings),
         [CacheClient.Command, "read" or "write", string origin, .. string[] settings] =>
             CacheClient.RunAsync(isWriter: args[1] == "write", long.Parse(origin, CultureInfo.InvariantCulture), settings),
         _ => null,

@@ -116,6 +116,28 @@ public sealed class LeasedCacheTests(ZonedSilos silos)
     }
 
     [Fact]
+    public async Task The_redis_port_checks_the_permission_for_a_cached_key()
+    {
+        await Grid.ConfigureKeyspaceAsync("open", Leased);
+        await silos.SetUserAsync("port-reader", isNew: true, "open=read");
+
+        // After such a write, the silo's replica no longer answers.
+        await Grid.GetKeyspace<string, string>("open").SetAsync("k", "v", default, new CallOptions { Durability = Durability.Primary });
+        using RespClient redis = await silos.ConnectRespAsync(silos.Reader, "port-reader");
+        await redis.CallAsync("SELECT 1");
+        await Until.AnswersAsync("the port has hits", async () =>
+        {
+            Assert.Equal("v", await redis.CallAsync("GET k"));
+            return (await silos.Operator.GetStatusAsync()).Limited!.Any(static one => one is { Name: "open", LeasedCache.Hits: > 3 });
+        });
+
+        await silos.SetUserAsync("port-reader", isNew: false, "open=write");
+        Assert.StartsWith("NOPERM", await redis.CallAsync("GET k"), StringComparison.Ordinal);
+        await Grid.GetKeyspace<string, string>("open").DeleteAsync("k");
+        await Grid.ConfigureKeyspaceAsync("open", null);
+    }
+
+    [Fact]
     public async Task The_status_shows_the_holders_and_their_hits()
     {
         (_, IKeyspace<string, string> reader) = await OpenAsync("leased-status");

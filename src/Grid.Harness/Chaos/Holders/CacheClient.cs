@@ -33,9 +33,7 @@ internal sealed class CacheClient(IKeyspace<string, string> keyspace, HistoryClo
     /// <param name="settings">The host's command-line arguments.</param>
     public static async Task<int> RunAsync(bool isWriter, long origin, string[] settings)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ApplicationName = "grid", Args = settings });
-        builder.AddGridClient();
-        using IHost host = builder.Build();
+        using IHost host = BuildHost(settings);
         await host.StartAsync();
         IGrid grid = host.Services.GetRequiredService<IGrid>();
         CacheClient client = new(grid.GetKeyspace<string, string>(Keyspace), new HistoryClock(origin, originUnixMs: 0));
@@ -43,6 +41,29 @@ internal sealed class CacheClient(IKeyspace<string, string> keyspace, HistoryClo
         await (isWriter ? client.WriteAsync(stopping) : client.ReadAsync(stopping));
         await host.StopAsync(CancellationToken.None);
         return ExitCode.Done;
+    }
+
+    /// <summary>Reads a key until it is cached, and returns without stopping or disposing of the host, as many tools do.</summary>
+    public static async Task<int> ReadAndExitAsync(string[] settings)
+    {
+        IHost host = BuildHost(settings);
+        await host.StartAsync();
+        IKeyspace<string, string> keyspace = host.Services.GetRequiredService<IGrid>().GetKeyspace<string, string>(Keyspace);
+        for (int hits = 0; hits < 3; await Task.Delay(ReadInterval))
+        {
+            ValueTask<GridValue<string>> read = keyspace.GetAsync("0");
+            hits = read.IsCompleted ? hits + 1 : 0;
+            await read;
+        }
+
+        return ExitCode.Done;
+    }
+
+    private static IHost BuildHost(string[] settings)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ApplicationName = "grid", Args = settings });
+        builder.AddGridClient();
+        return builder.Build();
     }
 
     private async Task ReadAsync(CancellationToken stopping)
