@@ -79,9 +79,10 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
         ReadAsync(OperationKind.Peek, EntryPrefix, key, Readers.Version, token);
 
     /// <summary>Returns the mark of a tag, or an empty one. Only for a keyspace with leases.</summary>
-    public ValueTask<Guid> GetCurrentMarkAsync(string tag, CancellationToken token) => ReadAsync(OperationKind.Get, TagPrefix, tag, Mark, token);
+    public ValueTask<Guid> GetCurrentMarkAsync(string tag, CancellationToken token) =>
+        ReadAsync(OperationKind.Get, TagPrefix, tag, Mark, token);
 
-    /// <summary>Gives a key without an entry a tombstone, and returns its version. Returns 0 if the key has an entry or a tombstone.</summary>
+    /// <summary>Gives an absent key a tombstone, and returns its version. Returns 0 if the key is not absent.</summary>
     public async ValueTask<ulong> AddTombstoneAsync(string key, TimeSpan minLifetime, CancellationToken token)
     {
         SetOptions ifAbsent = SetOptions.IfAbsent with { TimeToLive = minLifetime > TombstoneLifetime ? minLifetime : TombstoneLifetime };

@@ -69,7 +69,8 @@ internal sealed partial class GridHybridCache
     }
 
     /// <summary>Returns the version of a key before a value is created without reading the entry, or 0 if it is not needed.</summary>
-    private ValueTask<ulong> FindVersionAsync(string key, CancellationToken token) => _isLeased ? _grid.GetVersionAsync(key, token) : default;
+    private ValueTask<ulong> FindVersionAsync(string key, CancellationToken token) =>
+        _isLeased ? _grid.GetVersionAsync(key, token) : default;
 
     /// <summary>Keeps an entry in memory that is current while its key has a version.</summary>
     private void Keep(string key, LocalCacheLevel<CachedEntry>.Stamp before, CachedEntry entry, ulong version, TimeSpan lifetime)
@@ -88,7 +89,8 @@ internal sealed partial class GridHybridCache
     /// <summary>Keeps an entry that is not written to the grid, given the version that its key had before the value was created.</summary>
     /// <remarks>An absent key can be written and be absent again without a trace, so it gets a tombstone (rule H3).</remarks>
     private async ValueTask KeepOnlyLocallyAsync(
-        string key, LocalCacheLevel<CachedEntry>.Stamp before, CachedEntry entry, ulong version, EntryPolicy policy, CancellationToken token)
+        string key, LocalCacheLevel<CachedEntry>.Stamp before, CachedEntry entry, ulong version, EntryPolicy policy,
+        CancellationToken token)
     {
         TimeSpan lifetime = policy.LocalLifetime(policy.Expiration);
         try

@@ -59,7 +59,9 @@ internal sealed class KeyspaceCalls
 
     /// <summary>Returns the staleness that a read accepts, or 0. It must not miss the writes of a held lock's previous holder.</summary>
     public int StalenessOf(in CallSettings settings) =>
-        settings.ReadMode == ReadMode.Local && !Dispatcher.HeldLocks.HasAcquiredWithin(settings.MaxStalenessMs) ? settings.MaxStalenessMs : 0;
+        settings.ReadMode == ReadMode.Local && !Dispatcher.HeldLocks.HasAcquiredWithin(settings.MaxStalenessMs)
+            ? settings.MaxStalenessMs
+            : 0;
 
     /// <summary>Validates a call's options and applies the defaults.</summary>
     public CallSettings Settings(in CallOptions options)
@@ -243,8 +245,8 @@ internal sealed class KeyspaceCalls
         foreach (ReadOnlyMemory<byte> key in keys)
             Checks.Key(key.Span);
         int stalenessMs = StalenessOf(call.Settings);
-        bool local = kind is OperationKind.Get or OperationKind.Peek && (stalenessMs > 0 || Cached.IsLeased) && !token.IsCancellationRequested;
-        return local ? LocalMany.Read(this, keys, call, stalenessMs) : ManyAtPrimaries(keys, call);
+        bool local = kind is OperationKind.Get or OperationKind.Peek && (stalenessMs > 0 || Cached.IsLeased);
+        return local && !token.IsCancellationRequested ? LocalMany.Read(this, keys, call, stalenessMs) : ManyAtPrimaries(keys, call);
     }
 
     /// <summary>Sends a multi-key call to the primaries. The keys must already be validated.</summary>

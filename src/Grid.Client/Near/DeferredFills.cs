@@ -11,7 +11,7 @@ namespace Grid.Client.Near;
 /// <param name="ReadAtMs">When the result arrived.</param>
 internal sealed record DeferredFill(LeasedKeyspace Keyspace, OperationKind Kind, byte[] Key, int Bytes, long ReadAtMs);
 
-/// <summary>The reads that a client repeats when it has their leases, so that the first read of a key fills the cache. Thread-safe.</summary>
+/// <summary>The reads that a client repeats when it has their leases, so that a first read fills the cache. Thread-safe.</summary>
 /// <param name="maxBytes">The limit for the entries that they will create, which exceeds the memory of the queue itself.</param>
 internal sealed class DeferredFills(long maxBytes)
 {
@@ -36,7 +36,7 @@ internal sealed class DeferredFills(long maxBytes)
         }
     }
 
-    /// <summary>Removes the reads that have waited for too long, and those for which a function returns true. It runs without a lock.</summary>
+    /// <summary>Removes the reads that have timed out, and those for which a function returns true. That runs without a lock.</summary>
     public void RemoveAll(Predicate<DeferredFill> tryStart, long nowMs)
     {
         List<DeferredFill> taken;

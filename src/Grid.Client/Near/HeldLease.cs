@@ -9,7 +9,7 @@ namespace Grid.Client.Near;
 /// <param name="Keyspaces">The entries of each keyspace that the lease covers, by <see cref="LeasedKeyspace.Index"/>.</param>
 internal sealed record LeaseTerms(int Session, long UntilMs, long ClockOffsetMs, NearShard?[] Keyspaces)
 {
-    /// <summary>Returns a keyspace's entries, or null. Its index may have belonged to another keyspace when the lease was granted.</summary>
+    /// <summary>Returns a keyspace's entries, or null. The lease may cover an earlier keyspace with the same index.</summary>
     public NearShard? Find(LeasedKeyspace keyspace) =>
         keyspace.Index < Keyspaces.Length && Keyspaces[keyspace.Index] is { } entries && entries.Leased == keyspace ? entries : null;
 }

@@ -4,7 +4,7 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Near;
 
-/// <summary>A peek that only asks its primary whether the keyspace has <c>LeasedCache</c>. It takes no lease and has no telemetry.</summary>
+/// <summary>A peek that only asks its primary whether the keyspace has <c>LeasedCache</c>. It takes no lease.</summary>
 internal sealed class LeaseProbe : PendingOperation
 {
     private readonly TaskCompletionSource _completion = new();
@@ -43,5 +43,6 @@ internal sealed class LeaseProbe : PendingOperation
 
     public override void Signal() => _completion.SetResult();
 
-    protected override void SetCancelled(OperationCanceledException error) => throw new InvalidOperationException("The probe has no token.");
+    protected override void SetCancelled(OperationCanceledException error) =>
+        throw new InvalidOperationException("The probe has no token.");
 }

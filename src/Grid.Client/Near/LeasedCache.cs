@@ -74,7 +74,9 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     /// <summary>Returns the entry that answers a linearizable get or peek, or null. It does not count the read.</summary>
     public NearEntry? Find(LeasedKeyspace keyspace, OperationKind kind, ReadOnlySpan<byte> key)
     {
-        if (!dispatcher.TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing) || _renewals is not { } all || all.Shards != shards)
+        if (!dispatcher.TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing))
+            return null;
+        if (_renewals is not { } all || all.Shards != shards)
             return null;
         int shard = routing.ShardOf(keyspace.Name, key, shards.Count);
         LeaseRenewal renewal = all.ByShard[shard];
@@ -193,7 +195,8 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
         await returned.WaitAsync(MaxReturnWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private NearEntry? FindUnderLease(LeaseRenewal renewal, LeasedKeyspace keyspace, OperationKind kind, ReadOnlySpan<byte> key, long nowMs) =>
+    private NearEntry? FindUnderLease(
+        LeaseRenewal renewal, LeasedKeyspace keyspace, OperationKind kind, ReadOnlySpan<byte> key, long nowMs) =>
         renewal.Terms is { } terms && nowMs < terms.UntilMs && terms.Find(keyspace) is { } entries
             ? store.FindLeased(entries, key, kind, nowMs + terms.ClockOffsetMs)
             : null;
@@ -238,9 +241,10 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
 
         GridClientOptions options = dispatcher.Options;
         CallSettings settings = new(options.Durability, ReadMode.Linearizable, (int)options.Timeout.TotalMilliseconds, MaxStalenessMs: 1);
+        BackgroundRead read = new(fill.Keyspace.Name, fill.Kind, settings);
         try
         {
-            dispatcher.Start(new BackgroundRead(fill.Keyspace.Name, fill.Kind, settings), new Operation { Kind = fill.Kind, Key = fill.Key });
+            dispatcher.Start(read, new Operation { Kind = fill.Kind, Key = fill.Key });
         }
         catch (ObjectDisposedException)
         {

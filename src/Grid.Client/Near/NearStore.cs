@@ -160,7 +160,8 @@ internal sealed partial class NearStore(long capacityBytes, long seed)
 
     private void Fill(NearEntry placeholder, in OperationResult result, long expiresAtMs)
     {
-        if (result.Status is not (OperationStatus.Ok or OperationStatus.NotFound) || placeholder.Bytes + result.Value.Length > MaxEntryBytes)
+        bool isTooLarge = placeholder.Bytes + result.Value.Length > MaxEntryBytes;
+        if (result.Status is not (OperationStatus.Ok or OperationStatus.NotFound) || isTooLarge)
         {
             Remove(placeholder);
             return;

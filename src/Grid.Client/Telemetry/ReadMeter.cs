@@ -46,7 +46,7 @@ internal sealed class ReadMeter
             "Reads of keyspaces with a leased cache that no copy in the process answered, by their outcome in the cache.");
     }
 
-    /// <summary>Returns the counters of a meter. A silo's client and its Redis port share them, because each name has one instrument.</summary>
+    /// <summary>Returns the counters of a meter. A silo's client and its Redis port share them.</summary>
     public static ReadMeter Of(Meter? meter)
     {
         lock (ByMeterLock)

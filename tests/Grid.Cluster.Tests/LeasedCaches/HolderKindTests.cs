@@ -103,7 +103,7 @@ public sealed class HolderKindTests
     private static async Task CheckSidecarAsync(GridProcesses cluster, ChildProcess sidecar, int port)
     {
         await cluster.UntilAsync("the sidecar has joined", Until.Limit, static status => status.Silos.Count == 2);
-        await Until.TrueAsync("the sidecar listens", () => sidecar.Output.Contains("Listening for Redis clients", StringComparison.Ordinal));
+        await Until.TrueAsync("the sidecar listens", () => sidecar.Output.Contains("Listening for Redis", StringComparison.Ordinal));
         using RespClient redis = await RespClient.ConnectAsync(port);
         IKeyspace<string, string> writer = cluster.Grid.GetKeyspace<string, string>(Database);
         string[] gets = [.. Enumerable.Range(0, Rounds).Select(static key => $"GET {key}")];

@@ -82,7 +82,8 @@ public sealed class LeasedHybridCacheTests : IAsyncDisposable
     public void A_caller_shares_an_earlier_load_only_if_nothing_has_changed(string change)
     {
         TaskCompletionSource<string> query = new();
-        Task<string> first = _reader.GetOrCreateAsync("k", _ => new ValueTask<string>(query.Task), tags: Tags, cancellationToken: Token).AsTask();
+        Task<string> first =
+            _reader.GetOrCreateAsync("k", _ => new ValueTask<string>(query.Task), tags: Tags, cancellationToken: Token).AsTask();
         _rig.Pump();
         _row = "new";
         _rig.Run(Change(change));

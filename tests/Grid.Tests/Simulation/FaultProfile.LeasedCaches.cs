@@ -91,11 +91,12 @@ internal static partial class FaultProfile
     private static SimPlan WithPortHolders(SimPlan plan)
     {
         SimPlan ports = PortWorkload.AddTo(AcrossShards(Failovers(plan)));
+        HashSet<string> leased = [SimPort.Keyspace];
         return ports with
         {
             NemesisMs = 1200,
             HandOverMs = 1500,
-            Primary = ports.Primary with { LeasedCaches = new HashSet<string> { SimPort.Keyspace }, CacheWriteIntervalMs = 0, CacheBarMs = 100 },
+            Primary = ports.Primary with { LeasedCaches = leased, CacheWriteIntervalMs = 0, CacheBarMs = 100 },
         };
     }
 

@@ -48,7 +48,8 @@ internal sealed class HybridWorkload : IWorkload
 
     public bool IsIdle => _calls.TrueForAll(static client => client.Home is { Up: false });
 
-    public static SimPlan AddTo(SimPlan plan) => plan with { ThinkMs = 50, Script = static world => world.Workload = new HybridWorkload(world) };
+    public static SimPlan AddTo(SimPlan plan) =>
+        plan with { ThinkMs = 50, Script = static world => world.Workload = new HybridWorkload(world) };
 
     public void Check() => _world.Count("HybridChecked");
 

@@ -10,7 +10,7 @@ namespace Grid.Tests.Client.Near;
 /// <summary>Tests what a client's leased cache keeps, and what its hits cost.</summary>
 public sealed class LeasedCacheTests
 {
-    private static readonly string[] Tenants = [.. Enumerable.Range(0, CacheLease.MaxKeyspaces).Select(static tenant => $"tenant-{tenant}")];
+    private static readonly string[] Tenants = [.. Enumerable.Range(0, CacheLease.MaxKeyspaces).Select(static i => $"tenant-{i}")];
 
     private readonly LeasedRig _rig = new(["catalog", "flags", .. Tenants]);
 
@@ -97,7 +97,8 @@ public sealed class LeasedCacheTests
     public void A_clear_leaves_the_entries_of_other_keyspaces()
     {
         IGrid writer = _rig.Connect(), reader = _rig.Connect();
-        IKeyspace<string, string> catalog = reader.GetKeyspace<string, string>("catalog"), flags = reader.GetKeyspace<string, string>("flags");
+        IKeyspace<string, string> catalog = reader.GetKeyspace<string, string>("catalog");
+        IKeyspace<string, string> flags = reader.GetKeyspace<string, string>("flags");
         _rig.Run(flags.SetAsync("k", "on"));
         Cache(flags, "k");
         Cache(catalog, "k");

@@ -101,7 +101,8 @@ internal sealed class LeasedRig(params IEnumerable<string> leased) : IShardTrans
 
     void IWorkQueue.Queue(IThreadPoolWorkItem work) => _work.Enqueue(work);
 
-    ValueTask<ClusterInfo> IClusterInfoSource.GetAsync() => new(new ClusterInfo(1, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "test"));
+    ValueTask<ClusterInfo> IClusterInfoSource.GetAsync() =>
+        new(new ClusterInfo(1, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "test"));
 
     ValueTask<PooledBuffer> IShardTransport.ExecuteAsync(int shard, PooledBuffer request)
     {

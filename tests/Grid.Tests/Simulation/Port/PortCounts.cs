@@ -30,7 +30,7 @@ internal sealed class PortCounts(World world, SimRandom random)
                 return;
             long number = reply!.Text is { } text ? long.Parse(text, CultureInfo.InvariantCulture) : 0;
             if (number < least)
-                _violation ??= $"Invariant P9: the port of {connection.Port.Silo.Name} returns {number} for {key} after {least}, at {world.NowMs} ms.";
+                _violation ??= $"Invariant P9: {connection.Port.Silo.Name} returns {number} for {key} after {least}, at {world.NowMs} ms.";
             least = number;
             _seen[shard] = Math.Max(_seen[shard], number);
         }
