@@ -5,6 +5,7 @@ using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Resp.Protocol;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Sessions;
 
