@@ -46,4 +46,7 @@ public sealed class GridHybridCacheOptions
 
     /// <summary>The value that was assigned to <see cref="Expiration"/>, or null.</summary>
     internal TimeSpan? ExplicitExpiration { get; private set; }
+
+    /// <summary>Creates the mark of a tag. The simulation draws it from its seed.</summary>
+    internal Func<Guid> NewMark { get; init; } = Guid.NewGuid;
 }

@@ -98,8 +98,9 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
     /// <summary>Returns the mark of a tag, and creates one if the tag has none.</summary>
     public async ValueTask<(Guid Mark, ulong Version)> GetMarkAsync(string tag, CancellationToken token)
     {
-        GetOrAddResult<byte[]> mark = await All.GetOrAddAsync(Name(TagPrefix, tag), Guid.NewGuid().ToByteArray(), TagLifetime, default, token)
-            .ConfigureAwait(false);
+        byte[] created = options.NewMark().ToByteArray();
+        GetOrAddResult<byte[]> mark =
+            await All.GetOrAddAsync(Name(TagPrefix, tag), created, TagLifetime, default, token).ConfigureAwait(false);
         return (new Guid(mark.Value), mark.Version);
     }
 

@@ -73,7 +73,7 @@ internal sealed class HybridWorkload : IWorkload
 
     private GridHybridCache Create(SimClient client) => new(
         client.Grid,
-        Options.Create(new GridHybridCacheOptions { Keyspace = Keyspace }),
+        Options.Create(new GridHybridCacheOptions { Keyspace = Keyspace, NewMark = _random.NextGuid }),
         Services,
         NullLogger<GridHybridCache>.Instance,
         client.Grid.TimeProvider,

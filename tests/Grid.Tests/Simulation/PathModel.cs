@@ -48,13 +48,13 @@ internal sealed record TrueMutation(LogPosition At, byte[] Bytes, MutationKind K
             mutation.Kind,
             mutation.Keyspace,
             isCompound ? $"#{mutation.RoutingHash:x}" : Encoding.UTF8.GetString(mutation.Key),
-            Encoding.UTF8.GetString(mutation.Value),
+            Encoding.Latin1.GetString(mutation.Value),
             mutation.ExpiryUnixMs,
             mutation.Origin,
             mutation.Result,
             mutation.Client)
         {
-            Reply = Encoding.UTF8.GetString(mutation.Reply),
+            Reply = Encoding.Latin1.GetString(mutation.Reply),
             KeyHash = isCompound ? mutation.RoutingHash : mutation.Kind == MutationKind.Clear ? 0 : (uint)XxHash3.HashToUInt64(mutation.Key),
         };
     }

@@ -43,7 +43,7 @@ internal sealed record WireBatch(RequestHeader Header, IReadOnlyList<WireOperati
             WireResult decoded = new(
                 result.Status,
                 result.Version,
-                result.HasValue && !isPacked ? Encoding.UTF8.GetString(result.Value) : null,
+                result.HasValue && !isPacked ? Encoding.Latin1.GetString(result.Value) : null,
                 result.HasValue && isPacked ? result.Value.ToArray() : null,
                 result.Number);
             results.Add(operation is { IsCommand: true } ? SimCommands.Interpret(operation, decoded) : decoded);

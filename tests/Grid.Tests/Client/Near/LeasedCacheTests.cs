@@ -87,9 +87,10 @@ public sealed class LeasedCacheTests
     {
         GridClient client = _rig.Connect();
         _rig.Run(client.GetKeyspace<string, string>("catalog").GetAsync("k"));
+        int operations = _rig.Operations;
         Assert.True(client.LeasedCache!.CloseAsync().IsCompleted);
         _rig.Wait(500);
-        Assert.Equal(1, _rig.Operations);
+        Assert.Equal(operations, _rig.Operations);
         Assert.Empty(_rig.Primary.Core.Caches.Holders);
     }
 

@@ -10,7 +10,9 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
 using Grid.Transport;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
+using Orleans.Serialization;
 using Xunit;
 
 namespace Grid.Tests.Client.Near;
@@ -19,6 +21,8 @@ namespace Grid.Tests.Client.Near;
 internal sealed class LeasedRig(params IEnumerable<string> leased) : IShardTransport, IClusterInfoSource, IWorkQueue
 {
     private const int StepMs = 50;
+
+    private static readonly ServiceProvider Services = new ServiceCollection().AddSerializer().BuildServiceProvider();
 
     private readonly Queue<IThreadPoolWorkItem> _work = new();
     private readonly List<(Task<byte[]> Bytes, TaskCompletionSource<PooledBuffer> Reply)> _requests = [];
@@ -38,7 +42,7 @@ internal sealed class LeasedRig(params IEnumerable<string> leased) : IShardTrans
         NearCache near = new(dispatcher);
         dispatcher.Cluster.BeginOpening();
         Pump();
-        return new GridClient(dispatcher, new OrleansGridSerializer(static () => throw new NotSupportedException()))
+        return new GridClient(dispatcher, new OrleansGridSerializer(Services.GetRequiredService<Serializer>))
         {
             NearCache = near,
             LeasedCache = new LeasedCache(dispatcher, near.Store, near.Clock),
