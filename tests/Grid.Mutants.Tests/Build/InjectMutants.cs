@@ -102,7 +102,7 @@ public sealed class InjectMutants : Task
         Regex text = new((char.IsLetterOrDigit(edit.Right[0]) || edit.Right[0] == '_' ? @"(?<![\w.])" : "") + words + (char.IsLetterOrDigit(edit.Right.Last()) ? @"\b" : ""));
 
         // A member extends from its declaration to the next line with the same indentation of four spaces.
-        Regex extent = new($@"^    [\w<>\[\]?,. ()]*\b{name}(<\w+>)?(\(| =>|$)(.*\n)+?(?=    [^\s{{}}]|}})", RegexOptions.Multiline);
+        Regex extent = new($@"^    [\w<>\[\]?,. ()]*\b{name}(<[\w, ]+>)?(\(| =>|$)(.*\n)+?(?=    [^\s{{}}]|}})", RegexOptions.Multiline);
         List<(Source Source, int Start, int End)> found = [];
         foreach (Source source in sources.Where(source => Path.GetFileName(source.Path).StartsWith(type + ".")))
         {

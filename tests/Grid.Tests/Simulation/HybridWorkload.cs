@@ -34,7 +34,7 @@ internal sealed class HybridWorkload : IWorkload
 
     /// <summary>With a token that can be canceled, all callers of a load resume on its thread.</summary>
     private readonly CancellationTokenSource _never = new();
-    private SimClient? _writer;
+    private bool _isWriting;
 
     /// <summary>Whether a set or a clear can still take effect after later calls, which then promise nothing.</summary>
     private bool _isInDoubt;
@@ -55,7 +55,7 @@ internal sealed class HybridWorkload : IWorkload
 
     private static string[] TagsOf(int row) => [$"tag{row % 2}"];
 
-    private void Think() => _world.After(_random.Below(8000), null, () =>
+    private void Think() => _world.After(_random.Below(4000), null, () =>
     {
         if (_world.AreClientsStopped)
             return;
@@ -68,7 +68,7 @@ internal sealed class HybridWorkload : IWorkload
         if (!cache.IsLeased || !(_world.Chaos || _random.Chance(0.1)) || _calls.Count(other => other == client) > 8)
             return;
         int row = _random.Below(Rows);
-        _ = TrackAsync(client, _writer is null && _random.Chance(0.05) ? WriteAsync(client, cache, row) : ReadAsync(client, cache, row));
+        _ = TrackAsync(client, !_isWriting && _random.Chance(0.1) ? WriteAsync(cache, row) : ReadAsync(client, cache, row));
     });
 
     private GridHybridCache Create(SimClient client) => new(
@@ -107,9 +107,9 @@ internal sealed class HybridWorkload : IWorkload
         return new(query.Task);
     }
 
-    private async Task WriteAsync(SimClient client, GridHybridCache cache, int row)
+    private async Task WriteAsync(GridHybridCache cache, int row)
     {
-        _writer = client;
+        _isWriting = true;
         int number = ++_numbers[row], choice = _random.Below(10);
         try
         {
@@ -128,6 +128,6 @@ internal sealed class HybridWorkload : IWorkload
             _isInDoubt |= choice >= 7;
         }
 
-        _writer = null;
+        _isWriting = false;
     }
 }

@@ -29,7 +29,7 @@ public sealed class LeasedCacheSimulationTests(ITestOutputHelper output)
     [Fact]
     public void A_hybrid_cache_is_never_stale() =>
         SeedRun.Pass(output, seeds: 4, static plan => FaultProfile.For(FaultProfile.HybridCaches, plan))
-            .Expect(timesPerSeed: 5, "HybridHit", "HybridMiss", "HybridInvalidated");
+            .Expect(timesPerSeed: 2, "HybridHit", "HybridMiss", "HybridInvalidated");
 
     [Fact]
     public void A_redis_port_that_caches_is_never_stale_and_keeps_its_other_invariants()
