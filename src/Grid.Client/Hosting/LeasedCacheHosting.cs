@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using Grid.Client.Near;
 using Grid.Client.Pipelines;
 using Grid.Client.Telemetry;
-using Grid.Transport.Telemetry;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
