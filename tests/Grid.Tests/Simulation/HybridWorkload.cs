@@ -115,10 +115,10 @@ internal sealed class HybridWorkload : IWorkload
         {
             await (choice switch
             {
-                < 4 => cache.RemoveAsync($"row{row}", _never.Token),
-                < 7 => cache.RemoveByTagAsync(TagsOf(row)[0], _never.Token),
-                < 9 => cache.SetAsync($"row{row}", $"{number}", options: null, TagsOf(row), _never.Token),
-                _ => cache.RemoveByTagAsync("*", _never.Token),
+                < 4 => cache.RemoveAsync($"row{row}", _never.Token).AsTask(),
+                < 7 => cache.RemoveByTagAsync(TagsOf(row)[0], _never.Token).AsTask(),
+                < 9 => cache.SetAsync($"row{row}", $"{number}", options: null, TagsOf(row), _never.Token).AsTask(),
+                _ => cache.RemoveByTagAsync("*", _never.Token).AsTask(),
             }).ConfigureAwait(false);
             _invalidated[row] = number;
             _world.Count("HybridInvalidated");

@@ -85,10 +85,10 @@ public sealed class LeasedCacheTests
     [Fact]
     public void A_tool_that_reads_one_key_and_ends_takes_no_lease()
     {
-        GridClient client = _rig.Connect();
+        IGrid client = _rig.Connect();
         _rig.Run(client.GetKeyspace<string, string>("catalog").GetAsync("k"));
         int operations = _rig.Operations;
-        Assert.True(client.LeasedCache!.CloseAsync().IsCompleted);
+        Assert.True(((GridClient)client).LeasedCache!.CloseAsync().IsCompleted);
         _rig.Wait(500);
         Assert.Equal(operations, _rig.Operations);
         Assert.Empty(_rig.Primary.Core.Caches.Holders);

@@ -35,7 +35,7 @@ internal sealed class LeasedRig(params IEnumerable<string> leased) : IShardTrans
     /// <summary>The number of operations that the clients have sent, without their requests for leases.</summary>
     public int Operations { get; private set; }
 
-    public GridClient Connect(long cacheBytes = 64 << 20)
+    public IGrid Connect(long cacheBytes = 64 << 20)
     {
         GridClientOptions options = new() { MaxNearCacheBytes = cacheBytes };
         OperationDispatcher dispatcher = new(options, new ShardRouter(this), this, Time, this, new Random(++_clients));
