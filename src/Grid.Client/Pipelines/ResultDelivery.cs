@@ -25,9 +25,6 @@ internal static class ResultDelivery
                     continue;
                 }
 
-                // Silos of an earlier version have re-created the cluster. The check raises its level.
-                if (result.Status == OperationStatus.FormatLevelTooLow)
-                    dispatcher.Cluster.ScheduleCheck(isSure: true);
                 BatchEntry entry = batch.Entries[i];
                 if (dispatcher.IsOffer(entry.Operation, result))
                     dispatcher.LeasedCache.OnOffered(entry.Operation, shard, keys.At(i), result.Value.Length);
