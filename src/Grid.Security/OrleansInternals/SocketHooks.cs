@@ -25,10 +25,13 @@ internal static class SocketHooks
             services[i] = ServiceDescriptor.KeyedSingleton(descriptor.ServiceType, descriptor.ServiceKey, (provider, key) =>
             {
                 object factory = create(provider, key);
-                return factory.GetType().Assembly == typeof(SocketConnectionOptions).Assembly ? replace(factory, provider) : factory;
+                return IsOfOrleans(factory) ? replace(factory, provider) : factory;
             });
         }
     }
+
+    /// <summary>Returns whether a factory is one of Orleans' socket transport.</summary>
+    public static bool IsOfOrleans(object factory) => factory.GetType().Assembly == typeof(SocketConnectionOptions).Assembly;
 
     /// <summary>Returns the factory with which Orleans connects to other silos, or null if there is none.</summary>
     public static IConnectionFactory? FindConnectionFactory(IServiceProvider services) =>

@@ -5,7 +5,6 @@ using System.Net.Sockets;
 using Grid.Client;
 using Grid.Security.OrleansInternals;
 using Grid.Silo.Requests;
-using Orleans.Networking.Shared;
 
 namespace Grid.Silo.Hosting;
 
@@ -25,7 +24,7 @@ internal static class PortProbe
 
     /// <summary>Returns whether a silo has ports to check. One in a test cluster can have a transport in memory instead.</summary>
     public static bool UsesSockets(IServiceProvider silo) => SocketHooks.FindConnectionFactory(silo) is { } transport
-        && (transport is DirectSockets || transport.GetType().Assembly == typeof(SocketConnectionOptions).Assembly);
+        && (transport is DirectSockets || SocketHooks.IsOfOrleans(transport));
 
     /// <summary>
     /// Returns a free port. Avoids ports already assigned in this process, whose silos may not be listening yet, unless every attempt

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Grid.Client;
+using Grid.Node.Primaries;
 using Grid.Silo;
 using Grid.Tests.Pages;
 using Xunit;
@@ -154,7 +155,8 @@ public sealed partial class FoldersTests
     public void Types_that_others_know_by_their_full_names_have_them() =>
         Assert.DoesNotContain(
             KeptNamespaces.Select(kept => $"{kept.Value}.{kept.Key}"),
-            static name => (typeof(GridOptions).Assembly.GetType(name) ?? typeof(IGrid).Assembly.GetType(name)) is null);
+            static name => new[] { typeof(GridOptions), typeof(IGrid), typeof(ShardHost) }
+                .All(type => type.Assembly.GetType(name) is null));
 
     /// <summary>Grid.Standalone shares the namespaces and the diagram of Grid.Server.</summary>
     private static IEnumerable<string> HomesOf(string project) =>
