@@ -64,6 +64,20 @@ internal sealed partial class CommandContext
         }
     }
 
+    /// <summary>Runs the next step of a scout in place of the call's command.</summary>
+    private void Resume(IScout scout)
+    {
+        _depth++;
+        try
+        {
+            transaction.Remote!.Scouts.TryAdvance(scout);
+        }
+        finally
+        {
+            _depth--;
+        }
+    }
+
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void CountCommand()
     {

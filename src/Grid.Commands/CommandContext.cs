@@ -85,7 +85,9 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             using CallMemory.Scope memory = _memory.Begin(transaction.IsReplay ? null : call.Host.Memory);
             transaction.Events = transaction.NeedsEvents ? new EventRecorder() : null;
             transaction.Remote?.BeginEvaluation();
-            if (call.IsSequence)
+            if (transaction.Remote?.Scouts.TakeScout() is { } scout)
+                Resume(scout);
+            else if (call.IsSequence)
                 CallSequence(command, reply);
             else
                 Call(call.Keyspace, command, reply);
@@ -115,6 +117,8 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             transaction.EndEvaluation();
             if (HasYielded)
                 call.Host.Thread.OnYielded();
+            else
+                transaction.Remote?.EndEvaluation();
         }
     }
 
@@ -140,6 +144,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     }
 
     /// <summary>Runs a nested command, and writes its error as its reply if it fails without having written.</summary>
+    /// <remarks>A void evaluation also continues after a write, so that one fetch has the keys of the later commands.</remarks>
     /// <returns>Whether the command succeeded.</returns>
     /// <exception cref="CommandException">The command failed in a way that must end the call.</exception>
     public bool TryCall(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)
@@ -150,7 +155,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             Call(keyspace, command, reply);
             return true;
         }
-        catch (CommandException error) when (!error.IsFatal && transaction.WrittenBytes == written)
+        catch (CommandException error) when (!error.IsFatal && (transaction.WrittenBytes == written || transaction.IsVoid))
         {
             reply.Buffer.Truncate(replyStart);
             reply.Error(error.Message);
@@ -244,14 +249,14 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             return false;
         for (int i = 0; i < count; i++)
             transaction.Prefetch(Keyspace, keys[i]);
-        return transaction.Remote is { IsComplete: false };
+        return transaction.IsVoid;
     }
 
     /// <summary>Ends a void evaluation. A handler calls this before it gives a reply to code that must not see a guess.</summary>
     /// <exception cref="CommandException">The call must run again after a fetch.</exception>
     public void EndIfVoid()
     {
-        if (transaction.Remote is { IsComplete: false } || transaction.Misses is not null)
+        if (transaction.IsVoid || transaction.Misses is not null)
             throw CommandException.NotFetched();
     }
 

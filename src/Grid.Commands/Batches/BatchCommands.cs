@@ -46,7 +46,7 @@ internal static class BatchCommands
         {
             keyspace = commands.Keyspace(next, keyspace);
             if (isAtomic)
-                context.Call(keyspace, commands[next + 1], reply);
+                CallAtomically(context, keyspace, commands[next + 1], reply);
             else
                 CallUnlessDenied(context, keyspace, commands[next + 1], reply);
         }
@@ -133,7 +133,7 @@ internal static class BatchCommands
             keyspace = arguments.Keyspace(next, keyspace);
 
             // A void evaluation continues, so that one fetch has the keys of all conditions and commands.
-            if (Holds(context, keyspace, arguments.From(next + 1)) || context.Transaction.Remote is { IsComplete: false })
+            if (Holds(context, keyspace, arguments.From(next + 1)) || context.Transaction.IsVoid)
                 continue;
             context.Reply.Integer(index);
             return false;
@@ -141,6 +141,19 @@ internal static class BatchCommands
 
         context.Reply.Array(commands.Count / argumentsPerCommand);
         return true;
+    }
+
+    /// <summary>Runs a command whose error ends the batch.</summary>
+    private static void CallAtomically(CommandContext context, string keyspace, ReadOnlySpan<byte> command, RespWriter reply)
+    {
+        try
+        {
+            context.Call(keyspace, command, reply);
+        }
+        catch (CommandException error) when (!error.IsFatal && context.Transaction.IsVoid)
+        {
+            // The error may come from a guess, and the fetch must have the keys of the later commands too.
+        }
     }
 
     /// <summary>Runs a command of a MULTI batch. Its error is its reply, except that a missing permission ends the batch.</summary>

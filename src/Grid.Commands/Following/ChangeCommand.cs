@@ -42,7 +42,7 @@ internal static class ChangeCommand
             Entry entry = transaction.Open(keyspace, named.Change.Key);
 
             // Until the keys of other shards are fetched, they seem to be missing. Continuing finds all of them in one round.
-            if (!TryApply(transaction, entry, named.Change, ref moved) && transaction.Remote is not { IsComplete: false })
+            if (!TryApply(transaction, entry, named.Change, ref moved) && !transaction.IsVoid)
                 throw new CommandException(
                     $"ERR the source's {named.Change.Kind} does not fit the key '{CommandException.Quote(entry.Key)}'");
         }

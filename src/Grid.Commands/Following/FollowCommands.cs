@@ -54,7 +54,7 @@ internal static class FollowCommands
             Clear(context, arguments.From(next));
         else
             Run(context, arguments.From(next));
-        if (!IsVoid(context) && !context.Transaction.StaysWithin(shards))
+        if (!context.Transaction.IsVoid && !context.Transaction.StaysWithin(shards))
             throw new CommandException("ERR a command uses a key of a shard that its batch does not name");
         context.Reply.Ok();
     }
@@ -93,7 +93,7 @@ internal static class FollowCommands
 
         // A void evaluation continues, so that one fetch has the records and the keys of all commands.
         FollowRecord? record = ReadRecord(entry, fence);
-        if (IsVoid(context))
+        if (context.Transaction.IsVoid)
             return shard;
         if (record?.Run != fence.Run)
             throw Fenced($"Shard {shard} belongs to another run of the link");
@@ -132,7 +132,7 @@ internal static class FollowCommands
             catch (CommandException error) when (!error.IsFatal)
             {
                 // An error that follows from a guess would otherwise cost a round for each command.
-                if (!IsVoid(context))
+                if (!context.Transaction.IsVoid)
                     throw new CommandException($"ERR {NameOf(commands[next + 1])} failed in keyspace '{keyspace}': {error.Message}");
             }
 
@@ -159,8 +159,6 @@ internal static class FollowCommands
         entry.SetString(bytes.Span);
         return bytes.Span;
     }
-
-    private static bool IsVoid(CommandContext context) => context.Transaction.Remote is { IsComplete: false };
 
     private static string NameOf(ReadOnlySpan<byte> command) => CommandException.Quote(new SpanReader(command).ReadBytes());
 

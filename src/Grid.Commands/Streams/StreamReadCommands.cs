@@ -42,20 +42,24 @@ internal static class StreamReadCommands
     public static void ReadGroup(CommandContext context, CommandArguments arguments)
     {
         Options options = Parse(arguments, isGroup: true);
-        var reads = new (ConsumerGroup Group, StreamId? After)[options.Streams];
+        var reads = new (ConsumerGroup Group, StreamId? After)?[options.Streams];
         for (int i = 0; i < reads.Length; i++)
         {
             ReadOnlySpan<byte> key = arguments[options.FirstKey + i];
-            ConsumerGroup group = ConsumerGroup.Find(StreamView.Find(context.Open(key)), arguments[options.Group])
-                ?? throw StreamSyntax.NoKeyOrGroup(key, arguments[options.Group], " in XREADGROUP with GROUP option");
-            reads[i] = (group, ParseGroupId(arguments[options.FirstKey + options.Streams + i]));
+
+            // A void evaluation continues, so that one fetch has all streams.
+            if (ConsumerGroup.Find(StreamView.Find(context.Open(key)), arguments[options.Group]) is { } group)
+                reads[i] = (group, ParseGroupId(arguments[options.FirstKey + options.Streams + i]));
+            else if (!context.Transaction.IsVoid)
+                throw StreamSyntax.NoKeyOrGroup(key, arguments[options.Group], " in XREADGROUP with GROUP option");
         }
 
         byte[] consumer = arguments[options.Group + 1].ToArray();
         (int start, int served) = (context.Reply.BeginAggregate(), 0);
         for (int i = 0; i < reads.Length; i++)
         {
-            (ConsumerGroup group, StreamId? after) = reads[i];
+            if (reads[i] is not var (group, after))
+                continue;
             Ranks unread = after is null ? group.Stream.EntriesAfter(group.State.LastId).Take(options.Count) : default;
             if (after is not null || unread.Count > 0)
                 BeginStream(context.Reply, arguments[options.FirstKey + i], ref served);

@@ -11,10 +11,15 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
 {
     private const int MaxRequestsPerFetch = 1 << 17;
 
-    /// <summary>Every request has all of them, so that the shard can answer them again at once if the entry has changed.</summary>
+    /// <summary>The number of answered requests that a fetch repeats. After a conflict or a change of the entry, it repeats all.</summary>
+    private const int MaxRepeatedRequests = 64;
+
+    /// <summary>A fetch repeats the answered ones, so that the shard can answer them again at once if the entry has changed.</summary>
     private readonly List<ItemRequest> _requests = [];
     private int _answeredRequests;
     private int _sentRequests;
+    private int _omittedRequests;
+    private bool _repeatsAllRequests;
     private bool _wantsValue;
     private bool _mayNeedContents;
     private bool _isDemanded;
@@ -61,8 +66,8 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
             if (_value is { } value)
                 return value.Span;
             GuardGroup(missesValue: true);
+            view.Miss(this, _wantsValue ? 0 : StoredBytes);
             _wantsValue = true;
-            view.Miss(this);
             return default;
         }
     }
@@ -158,6 +163,13 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         }
     }
 
+    /// <summary>Makes the next fetch update the entry and everything that the call has read of it.</summary>
+    public void Refresh()
+    {
+        IsWanted = true;
+        _repeatsAllRequests = true;
+    }
+
     public void WriteRequest(PooledBuffer request, ref string previousKeyspace)
     {
         PartKey.Write(request, keyspace, key, ref previousKeyspace);
@@ -165,19 +177,23 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
             | (_value is not null ? FetchFlags.HasValue : 0) | (_mayNeedContents || view.HasFewKeys ? 0 : FetchFlags.OnlyRequested)
             | (IgnoresExpiry ? FetchFlags.IgnoresExpiry : 0) | (view.Group is null ? 0 : FetchFlags.ForGroup)));
         request.WriteUInt64(Version);
-        request.WriteVarInt(_answeredRequests);
-        request.WriteVarInt(_sentRequests = _requests.Count);
-        foreach (ItemRequest item in _requests)
-            item.Write(request);
+        _sentRequests = _requests.Count;
+        _omittedRequests = _repeatsAllRequests ? 0 : Math.Max(0, _answeredRequests - MaxRepeatedRequests);
+        request.WriteVarInt(_answeredRequests - _omittedRequests);
+        request.WriteVarInt(_sentRequests - _omittedRequests);
+        for (int index = _omittedRequests; index < _sentRequests; index++)
+            _requests[index].Write(request);
     }
 
     /// <param name="reader">Is at the entry's reply.</param>
     /// <param name="reply">The bytes of the reader, which the entry keeps.</param>
     public void Accept(ref SpanReader reader, byte[] reply)
     {
-        (IsWanted, _answeredRequests) = (false, _sentRequests);
         var state = (FetchedState)reader.ReadByte();
         ulong version = state == FetchedState.Misrouted ? 0 : reader.ReadUInt64();
+        IsWanted = false;
+        _repeatsAllRequests = false;
+        _answeredRequests = version != Version && _omittedRequests > 0 ? 0 : _sentRequests;
         if (version != Version)
             Clear();
         Version = version;

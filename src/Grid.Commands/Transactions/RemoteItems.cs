@@ -9,6 +9,9 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
 {
     private const int OverheadBytesPerItem = 24;
 
+    /// <summary>The number of new items up to which inserting each is cheaper than sorting all.</summary>
+    private const int MaxInsertedItems = 16;
+
     /// <summary>In the order of their ranks, and so of their keys.</summary>
     private readonly List<FetchedItem> _items = [];
 
@@ -61,14 +64,21 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
     public void Accept(ref SpanReader reader, byte[] reply)
     {
         bool isOrdered = true;
+        int added = 0;
         FetchedBytes -= reader.Position;
         for (long tag; (tag = reader.ReadVarLong()) != 0;)
         {
             FetchedItem item = new((tag >> 1) - 1, reply, reader.Position, HasValue: (tag & 1) != 0);
             Item.Read(ref reader);
-            isOrdered &= _items.Count == 0 || _items[^1].Rank < item.Rank;
-            _items.Add(item);
             FetchedBytes += OverheadBytesPerItem;
+            if (++added <= MaxInsertedItems)
+            {
+                Insert(item);
+                continue;
+            }
+
+            isOrdered &= _items[^1].Rank < item.Rank;
+            _items.Add(item);
         }
 
         FetchedBytes += reader.Position;
@@ -93,6 +103,15 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
 
     private (long Start, long End) GapBefore(int index) =>
         (index > 0 ? _items[index - 1].Rank + 1 : 0, index < _items.Count ? _items[index].Rank : count);
+
+    private void Insert(FetchedItem item)
+    {
+        int index = IndexOf(item.Rank);
+        if (index == _items.Count || _items[index].Rank != item.Rank)
+            _items.Insert(index, item);
+        else if (item.HasValue)
+            _items[index] = item;
+    }
 
     private void SortAndRemoveDuplicates()
     {

@@ -21,6 +21,7 @@ internal sealed class RemoteView(ulong seed)
     private const int MaxLocalKeys = 16;
     private const int InitialReach = 1024;
     private const int MaxReach = 1 << 22;
+    private const int InitialGuessedBytes = 1 << 20;
 
     /// <summary>Most calls need fewer rounds, so their time is later than the writes that they have read.</summary>
     private const int RoundsToPinTimestamps = 4;
@@ -28,6 +29,9 @@ internal sealed class RemoteView(ulong seed)
     private readonly Dictionary<(string Keyspace, ulong Hash), RemoteEntry> _byHash = [];
     private readonly List<RemoteEntry> _entries = [];
     private readonly Dictionary<int, List<RemoteEntry>> _requested = [];
+
+    /// <summary>The entries for the next fetch, so that a round costs nothing for the others.</summary>
+    private readonly List<RemoteEntry> _wanted = [];
     private List<long>? _timestamps;
     private int _nextTimestamp;
     private int _round;
@@ -36,11 +40,26 @@ internal sealed class RemoteView(ulong seed)
     private bool _lacksMemory;
     private int _guesses;
     private bool _needsMoreReach;
+    private bool _hasMissed;
+
+    /// <summary>The number of commands that the evaluation has started before its first miss.</summary>
+    private int _progress;
+
+    /// <summary>The size of the values that the evaluation has missed, as far as it is known.</summary>
+    private long _missedBytes;
 
     public ulong Seed => seed;
 
-    /// <summary>Whether the last evaluation had no miss.</summary>
-    public bool IsComplete { get; private set; } = true;
+    /// <summary>Whether the last evaluation had no miss, and was not a step of a scout.</summary>
+    public bool IsComplete => !_hasMissed && !Scouts.IsScouting;
+
+    /// <summary>A number that increases whenever a command reads a guess, and only in a void evaluation.</summary>
+    public long Misses { get; private set; }
+
+    /// <summary>Whether the evaluation may ask for more than it is known to need. That can at most double the fetched data.</summary>
+    public bool HasRoomForGuesses => _fetchedBytes < MaxFetchedBytes / 4 && _missedBytes <= InitialGuessedBytes + _fetchedBytes;
+
+    public ScoutSchedule Scouts { get; private set; } = new();
 
     /// <summary>Whether anything has been requested yet.</summary>
     public bool HasFetched => _round > 0;
@@ -84,10 +103,8 @@ internal sealed class RemoteView(ulong seed)
         _round++;
         RoundsOfAttempt++;
         _requested.Clear();
-        foreach (RemoteEntry entry in _entries)
+        foreach (RemoteEntry entry in _wanted)
         {
-            if (!entry.IsWanted)
-                continue;
             if (!_requested.TryGetValue(entry.Shard, out List<RemoteEntry>? entries))
                 _requested.Add(entry.Shard, entries = []);
             entries.Add(entry);
@@ -152,11 +169,14 @@ internal sealed class RemoteView(ulong seed)
         _timestamps = null;
         _byHash.Clear();
         _requested.Clear();
+        _wanted.Clear();
+        _wanted.AddRange(_entries);
+        Scouts = new ScoutSchedule();
         (_fetchedBytes, Reach, _needsMoreReach) = (0, InitialReach, false);
         foreach (RemoteEntry entry in _entries)
         {
             Index(entry);
-            entry.IsWanted = true;
+            entry.Refresh();
             _fetchedBytes += entry.FetchedBytes;
         }
     }
@@ -164,7 +184,12 @@ internal sealed class RemoteView(ulong seed)
     /// <exception cref="CommandException">The call has fetched too much.</exception>
     internal void BeginEvaluation()
     {
-        (IsComplete, _guesses) = (true, 0);
+        _wanted.RemoveAll(static entry => !entry.IsWanted);
+        Scouts.BeginEvaluation();
+        _hasMissed = false;
+        _guesses = 0;
+        _progress = 0;
+        _missedBytes = 0;
         _evaluation++;
         _nextTimestamp = 0;
         if (_lacksMemory)
@@ -175,6 +200,9 @@ internal sealed class RemoteView(ulong seed)
                 $"a call can read at most {MaxFetchedBytes >> 20} MiB from other shards; give its largest keys a common hash tag");
         }
     }
+
+    /// <summary>Reports that the evaluation has ended without yielding its thread.</summary>
+    internal void EndEvaluation() => Scouts.EndEvaluation(_progress);
 
     /// <summary>Returns the current timestamp or, after several rounds, the one that the previous evaluation had at this point.</summary>
     /// <remarks>A script that names a key after the time would otherwise miss another key in every evaluation.</remarks>
@@ -207,7 +235,28 @@ internal sealed class RemoteView(ulong seed)
     }
 
     /// <summary>Makes the evaluation void, and the next fetch include an entry.</summary>
-    internal void Miss(RemoteEntry entry) => (entry.IsWanted, IsComplete) = (true, false);
+    /// <param name="entry">The entry.</param>
+    /// <param name="bytes">The size of what the fetch must add, if it is known.</param>
+    internal void Miss(RemoteEntry entry, long bytes = 0)
+    {
+        if (!entry.IsWanted)
+            _wanted.Add(entry);
+        entry.IsWanted = true;
+        _hasMissed = true;
+        _missedBytes += bytes;
+        Misses++;
+    }
+
+    /// <summary>Reports that another command uses an entry whose existence is a guess.</summary>
+    internal void RepeatMiss() => Misses += _hasMissed ? 1 : 0;
+
+    /// <summary>Counts a command that is about to start.</summary>
+    /// <exception cref="CommandException">The evaluation must end.</exception>
+    internal void CountCommand()
+    {
+        _progress += _hasMissed ? 0 : 1;
+        CountGuess();
+    }
 
     /// <summary>Adds to <see cref="FetchedBytes"/> for a value from a copy on this silo.</summary>
     internal void CountLocalBytes(long bytes) => _fetchedBytes += bytes;
@@ -216,7 +265,7 @@ internal sealed class RemoteView(ulong seed)
     /// <exception cref="CommandException">The evaluation must end.</exception>
     internal void CountGuess()
     {
-        if (IsComplete || ++_guesses <= Reach)
+        if (!_hasMissed || ++_guesses <= Reach)
             return;
         _needsMoreReach = true;
         throw CommandException.NotFetched();

@@ -19,6 +19,9 @@ internal sealed partial class Transaction
     /// </summary>
     public RemoteView? Remote { get; set; }
 
+    /// <summary>Whether the evaluation has read a guess in place of a key of another shard, so that it must be repeated.</summary>
+    public bool IsVoid => Remote is { IsComplete: false };
+
     /// <summary>How far the changes may exceed a memory limit.</summary>
     internal LimitExemption Exemption { get; set; }
 
@@ -116,7 +119,12 @@ internal sealed partial class Transaction
     {
         remote.IgnoresExpiry = IsFollowing;
         if (remote.Opened is { } opened)
+        {
+            if (remote is { Version: 0, IsWanted: true })
+                Remote!.RepeatMiss();
             return opened;
+        }
+
         DemandRoomForKey();
         Entry entry = _pool.Rent(this);
         entry.Open(remote);

@@ -39,7 +39,7 @@ internal sealed partial class Transaction
     /// <exception cref="CommandException">The evaluation must end.</exception>
     internal void CountGuess()
     {
-        Remote?.CountGuess();
+        Remote?.CountCommand();
         if (Misses is not null && ++_guesses > MaxGuesses)
             throw CommandException.NotFetched();
     }

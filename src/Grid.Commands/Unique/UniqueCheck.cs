@@ -20,14 +20,14 @@ internal sealed class UniqueCheck(CommandContext context)
 
     private bool _assumesFree;
 
-    private bool IsVoid => _transaction.Remote is { IsComplete: false };
+    private bool IsVoid => _transaction.IsVoid;
 
     /// <summary>Checks a call whose commands have run, unless it changes no keyspace with a unique index.</summary>
     /// <exception cref="CommandException">The call must fail, or run again later.</exception>
     public static void Run(CommandContext context, UniqueIndexes indexes)
     {
         bool isTrusted = context.Transaction.IsReplay && !context.Transaction.Fence.IsMerging;
-        if (isTrusted || context.Transaction.Remote is { IsComplete: false })
+        if (isTrusted || context.Transaction.IsVoid)
             return;
         if (context.Transaction.FindEntries(indexes, IsConstrained) is { } changed)
             new UniqueCheck(context).Check(changed, indexes);

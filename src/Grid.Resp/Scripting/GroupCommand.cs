@@ -75,7 +75,7 @@ internal static class GroupCommand
             keyspace = arguments.Keyspace(next, keyspace);
             int transientBefore = transientKeys;
             bool isEquivalent = TryRun(context, guard, keyspace, arguments[next + 1]);
-            if (!IsVoid(transaction))
+            if (!transaction.IsVoid)
                 transientKeys = transaction.TransientKeys;
             if (!isEquivalent || transientKeys > transientBefore)
                 refused.Add(next / 2);
@@ -94,13 +94,11 @@ internal static class GroupCommand
         {
             context.CallUnrelated(keyspace, command, context.Reply);
         }
-        catch (CommandException error) when (guard.HasRefused || !(error.IsFatal || IsVoid(context.Transaction)))
+        catch (CommandException error) when (guard.HasRefused || !(error.IsFatal || context.Transaction.IsVoid))
         {
             return false;
         }
 
         return !guard.HasRefused && context.Transaction.WrittenBytes <= maxWritten && context.Reply.Buffer.Length <= maxReply;
     }
-
-    private static bool IsVoid(Transaction transaction) => transaction.Remote is { IsComplete: false };
 }

@@ -6,6 +6,7 @@ using Grid.Resp.Scripting.Compiler;
 using Grid.Resp.Scripting.Libraries;
 using Grid.Resp.Scripting.Runtime;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Grid.Resp.Scripting;
 
@@ -27,10 +28,17 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
 {
     private const int MaxErrorLength = 8192;
 
+    /// <summary>A scout can't yield within a library function, so its protected calls are plain ones. An error then ends it.</summary>
+    private const string ScoutLibrary = """
+        return {pcall = function(f, ...) return true, f(...) end, xpcall = function(f) return true, f() end}
+        """;
+
     [ThreadStatic]
     private static Sandbox? _sandbox;
 
     private readonly ScriptCache _scripts = new();
+
+    private static Sandbox ThreadSandbox => _sandbox ??= new Sandbox(StandardLibraries.Environment);
 
     private ScriptFetches Fetches =>
         field ?? Interlocked.CompareExchange(ref field, new ScriptFetches(_scripts, port, time), null) ?? field;
@@ -48,18 +56,22 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
     /// <exception cref="CommandException">The script failed.</exception>
     public void Run(CommandContext context, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, bool canWrite, ScriptForm form)
     {
+        if (context.Transaction.Remote is { Scouts.WantsScout: true, Group: null } view
+            && CreateScout(context, source, arguments, keys, canWrite, form) is { } scout)
+        {
+            if (view.Scouts.TryAdvance(scout))
+                throw CommandException.NotFetched();
+            context.Reply.Null();
+            return;
+        }
+
         bool isFunction = form == ScriptForm.Library;
-        using ScriptCall call = new(context, topics, options, logger) { Port = port };
-        Sandbox sandbox = Begin(call);
+        using ScriptCall call = new(context, topics, options, logger) { Port = port, CanWrite = canWrite, ArgumentCount = arguments.Count };
+        Sandbox sandbox = Begin(call, ThreadSandbox);
         try
         {
-            CompiledScript script = form == ScriptForm.Reference ? Fetches.Get(context, source) : _scripts.Get(source, isFunction);
-            int count = isFunction ? arguments.Count - 1 : arguments.Count;
-            (LuaTable keyTable, LuaTable others) = (ToTable(arguments, 0, keys), ToTable(arguments, keys, count - keys));
-            call.CanWrite = canWrite && !script.IsReadOnly;
-            LuaValue result = isFunction
-                ? sandbox.Interpreter.Call(FindFunction(sandbox, script, LuaValues.FromBytes(arguments[count])), keyTable, others)
-                : sandbox.Execute(script.Code, keyTable, others);
+            (LuaValue function, LuaTable keyTable, LuaTable others) = Load(sandbox, source, arguments, keys, form);
+            LuaValue result = isFunction ? sandbox.Interpreter.Call(function, keyTable, others) : sandbox.Interpreter.Call(function);
             if (isFunction)
                 call.Library.CheckCounters();
             ScriptMessages.Write(context.Reply, call);
@@ -81,7 +93,7 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
     public void Describe(CommandContext context, ReadOnlySpan<byte> source)
     {
         using ScriptCall call = new(context, topics, options, logger);
-        (Sandbox sandbox, RespWriter reply) = (Begin(call), context.Reply);
+        (Sandbox sandbox, RespWriter reply) = (Begin(call, ThreadSandbox), context.Reply);
         try
         {
             CompiledScript library = _scripts.Get(source, isLibrary: true);
@@ -105,6 +117,49 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
         finally
         {
             End(sandbox, context);
+        }
+    }
+
+    /// <summary>Returns the function that a command runs, and its keys and other arguments.</summary>
+    private (LuaValue Function, LuaTable Keys, LuaTable Others) Load(
+        Sandbox sandbox, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, ScriptForm form)
+    {
+        bool isFunction = form == ScriptForm.Library;
+        CompiledScript script = form == ScriptForm.Reference ? Fetches.Get(sandbox.Run.Context, source) : _scripts.Get(source, isFunction);
+        int count = isFunction ? arguments.Count - 1 : arguments.Count;
+        (LuaTable keyTable, LuaTable others) = (ToTable(arguments, 0, keys), ToTable(arguments, keys, count - keys));
+        sandbox.Run.CanWrite &= !script.IsReadOnly;
+        LuaValue function = isFunction
+            ? FindFunction(sandbox, script, LuaValues.FromBytes(arguments[count]))
+            : sandbox.Bind(script.Code, keyTable, others);
+        return (function, keyTable, others);
+    }
+
+    /// <summary>Returns null if the script can't run in a coroutine, or fails before it starts.</summary>
+    private ScriptScout? CreateScout(
+        CommandContext context, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, bool canWrite, ScriptForm form)
+    {
+        // A scout can be abandoned at any time, so the garbage collector frees its buffers.
+        ScriptCall call = new(context, topics, options, NullLogger.Instance) { Port = port, CanWrite = canWrite };
+        Sandbox sandbox = Begin(call, new Sandbox(StandardLibraries.Environment));
+        try
+        {
+            Prototype library = ScriptCompiler.TryCompile(ScoutLibrary, ScriptCompiler.ChunkName, out _)!;
+            foreach ((LuaValue name, LuaValue replacement) in sandbox.Interpreter.Call(new Closure(library, [])).AsTable!.Pairs())
+                sandbox.Globals[name] = replacement;
+            (LuaValue function, LuaTable keyTable, LuaTable others) = Load(sandbox, source, arguments, keys, form);
+            if (function.Reference is Closure body)
+                call.Scout = new ScriptScout(sandbox, call, body, form == ScriptForm.Library ? [keyTable, others] : [], options(), time);
+            return call.Scout;
+        }
+        catch (ScriptError)
+        {
+            return null;
+        }
+        finally
+        {
+            sandbox.Suspend();
+            context.EndUserCode();
         }
     }
 
@@ -133,11 +188,10 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
         context.EndUserCode();
     }
 
-    private Sandbox Begin(ScriptCall call)
+    private Sandbox Begin(ScriptCall call, Sandbox sandbox)
     {
         // A batch or transaction can consist of many short scripts.
         call.Context.YieldIfNeeded();
-        Sandbox sandbox = _sandbox ??= new Sandbox(StandardLibraries.Environment);
         sandbox.Begin(call, options(), time);
         call.Context.BeginUserCode();
         return sandbox;

@@ -29,14 +29,14 @@ internal static class RedisLibrary
         LuaTable redis = environment.AddLibrary("redis", new()
         {
             ["acl_check_cmd"] = CheckPermissions,
-            ["call"] = static a => Call(a, out bool hasFailed) is var reply && hasFailed ? throw ScriptError.Of(reply) : a.Return(reply),
+            ["call"] = static a => Call(a, raisesErrors: true),
 
             // These do nothing outside the debugger of Redis.
             ["breakpoint"] = static a => a.Return(false),
             ["debug"] = static a => a.Return(),
             ["error_reply"] = static a => a.Return(IsOneString(a) ? ErrorReply(a.String(0)) : Error("ERR wrong number or type of arguments")),
             ["log"] = Log,
-            ["pcall"] = static a => a.Return(Call(a, out _)),
+            ["pcall"] = static a => Call(a, raisesErrors: false),
 
             // A script's effects are always what is replicated.
             ["replicate_commands"] = static a => a.Return(true),
@@ -148,27 +148,39 @@ internal static class RedisLibrary
             : throw Raise("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
     }
 
-    private static LuaValue Call(LuaArguments a, out bool hasFailed)
+    private static int Call(LuaArguments a, bool raisesErrors)
     {
         Sandbox sandbox = Sandbox.Current;
         ScriptCall run = sandbox.Run;
         ScriptBudget budget = sandbox.Budget;
-        hasFailed = true;
         if (Encode(a, run, budget) is { } invalid)
-            return Error(invalid);
+            return Fail(a, Error(invalid), raisesErrors);
         run.Reply.Truncate(0);
         RespWriter reply = new(run.Reply, run.IsResp3);
         Transaction transaction = run.Context.Transaction;
         (long steps, long written) = (transaction.RemainingSteps, transaction.WrittenBytes);
+        long misses = transaction.Remote?.Misses ?? 0;
         if (ScriptedCommands.Run(run, reply) is { } rejection)
-            return Error(rejection);
+            return Fail(a, Error(rejection), raisesErrors);
         budget.Spend(StepsPerCommand + (steps - transaction.RemainingSteps) + (transaction.WrittenBytes - written));
-        hasFailed = run.Reply.Span[0] == (byte)RespType.Error;
-        if (a.AreResultsIgnored && !hasFailed)
-            return LuaValue.Nil;
+        RemoteView? view = transaction.Remote;
+        bool hasMissed = view is not null && view.Misses != misses;
+        if (hasMissed && run.Scout is { } scout)
+            return scout.Suspend(a);
+        if (hasMissed && run.Guesses.TryGuess(view!, sandbox.Interpreter.Stack, run.Command.Span, out LuaValue guess))
+            return a.Return(guess);
+
         RespReader reader = new(run.Reply.Span);
-        return ScriptReplies.Read(ref reader, run.IsResp3, budget);
+        if (run.Reply.Span[0] == (byte)RespType.Error)
+            return Fail(a, ScriptReplies.Read(ref reader, run.IsResp3, budget), raisesErrors);
+        LuaValue result = a.AreResultsIgnored ? LuaValue.Nil : ScriptReplies.Read(ref reader, run.IsResp3, budget);
+        if (view is not null && !hasMissed)
+            run.Guesses.Learn(view, sandbox.Interpreter.Stack, result);
+        return a.Return(result);
     }
+
+    private static int Fail(LuaArguments a, LuaValue error, bool raisesErrors) =>
+        raisesErrors ? throw ScriptError.Of(error) : a.Return(error);
 
     private static int Log(LuaArguments a)
     {

@@ -34,6 +34,7 @@ internal sealed class CallStack
     private const int InitialValues = 256;
     private const int MaxRetainedValues = 4096;
     private const int MaxRetainedFrames = 256;
+    private const int CallSiteFrames = 5;
 
     /// <summary>The captured variables that are still on the stack, in its order.</summary>
     private readonly List<Upvalue> _open = [];
@@ -134,6 +135,19 @@ internal sealed class CallStack
         for (; level > 0 && index > 0; index--)
             level -= 1 + _frames[index].TailCalls;
         return level == 0 ? PositionOf(_frames[index]) : "";
+    }
+
+    /// <summary>Returns a hash of the running instructions of the innermost calls. It is the same in every process.</summary>
+    public int HashCallSite()
+    {
+        int hash = 0;
+        for (int index = Depth; index > Math.Max(0, Depth - CallSiteFrames); index--)
+        {
+            if (_frames[index] is { Closure: { } closure } frame)
+                hash = (((((hash * 8191) + frame.Line) * 8191) + closure.Prototype.Code.Length) * 8191) + frame.Current;
+        }
+
+        return hash;
     }
 
     public ScriptError Overflow() => ScriptError.Of($"{PositionOf(InnermostLuaFrame)}stack overflow");

@@ -6,6 +6,9 @@ internal sealed partial class Interpreter
     /// <summary>The running coroutine, or null.</summary>
     public Coroutine? Running { get; private set; }
 
+    /// <summary>Whether a coroutine is running, and no call from C# is in the way of <see cref="Yield"/>.</summary>
+    public bool CanYield => Running?.Nesting == _nesting;
+
     /// <summary>Runs a suspended coroutine until it yields, returns or fails.</summary>
     /// <param name="coroutine">The coroutine.</param>
     /// <param name="arguments">The arguments of its function, or the results of the call that has yielded.</param>
@@ -48,8 +51,7 @@ internal sealed partial class Interpreter
     /// <summary>Suspends the running coroutine. The calling library function must return the result.</summary>
     public int Yield(LuaArguments values)
     {
-        if (Running is not { } coroutine || coroutine.Nesting != _nesting)
-            throw YieldAcrossBoundary();
+        Coroutine coroutine = CanYield ? Running! : throw YieldAcrossBoundary();
         coroutine.YieldSlot = values.Start - 1;
         coroutine.YieldedValues = values.Count;
         return Yielded;

@@ -43,20 +43,26 @@ internal sealed class Sandbox
         Budget.Start(call.Context, limits, time);
     }
 
-    /// <summary>Runs a script and returns its first result.</summary>
-    public LuaValue Execute(Prototype script, LuaTable keys, LuaTable arguments)
+    /// <summary>Sets the keys and arguments of a script, and returns its function.</summary>
+    public Closure Bind(Prototype script, LuaTable keys, LuaTable arguments)
     {
         (Globals[KeysName], Globals[ArgumentsName]) = (keys, arguments);
-        return Interpreter.Call(new Closure(script, []));
+        return new Closure(script, []);
+    }
+
+    /// <summary>Frees the thread. The script's coroutines can continue after the next <see cref="Begin"/>.</summary>
+    public void Suspend()
+    {
+        (_current, Run) = (null, null);
+        Budget.Stop();
     }
 
     /// <summary>Drops everything that the script left.</summary>
     public void End()
     {
-        (_current, Run) = (null, null);
+        Suspend();
         Globals[KeysName] = Globals[ArgumentsName] = false;
         Interpreter.Globals = Globals;
         Interpreter.Reset();
-        Budget.Stop();
     }
 }

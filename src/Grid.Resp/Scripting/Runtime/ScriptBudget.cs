@@ -36,6 +36,9 @@ internal sealed class ScriptBudget
     /// <summary>The memory that the script has allocated, including garbage.</summary>
     public long AllocatedBytes => GC.GetAllocatedBytesForCurrentThread() - _allocatedBefore;
 
+    /// <summary>The work after which the evaluation ends without a result. Only a scout has such a limit.</summary>
+    public long RemainingSteps { get; set; }
+
     private double RunningMs => (Elapsed - _longestInterval).TotalMilliseconds;
 
     /// <summary>Accounts for reading a string, if a script is running.</summary>
@@ -49,6 +52,7 @@ internal sealed class ScriptBudget
     {
         (_context, _maxMs, _maxBytes, _registrationEndMs) = (context, limits.MaxScriptMs, limits.MaxScriptBytes, null);
         (_time, _steps, Elapsed, _longestInterval) = (time, 0, TimeSpan.Zero, TimeSpan.Zero);
+        RemainingSteps = long.MaxValue;
         (_allocatedBefore, _startedAt) = (GC.GetAllocatedBytesForCurrentThread(), time.GetTimestamp());
     }
 
@@ -82,6 +86,8 @@ internal sealed class ScriptBudget
         TimeSpan elapsed = _time!.GetElapsedTime(_startedAt);
         if (elapsed - Elapsed > _longestInterval)
             _longestInterval = elapsed - Elapsed;
+        if ((RemainingSteps -= _steps) < 0)
+            throw CommandException.NotFetched();
         (Elapsed, _steps) = (elapsed, 0);
         if (AllocatedBytes + plannedBytes > _maxBytes)
             throw Exceeded($"allocate at most {_maxBytes >> 20} MiB", nameof(IRespSettings.MaxScriptBytes));

@@ -33,6 +33,14 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
 
     public IScriptPort? Port { get; init; }
 
+    /// <summary>The number of the script's keys and arguments.</summary>
+    public int ArgumentCount { get; init; }
+
+    public ReplyGuesses Guesses => field ??= new ReplyGuesses(ArgumentCount);
+
+    /// <summary>The scout that this run belongs to, or null if its result can count.</summary>
+    public ScriptScout? Scout { get; set; }
+
     public LibraryState Library => field ??= new LibraryState();
 
     /// <summary>The messages to publish after the commit.</summary>

@@ -9,8 +9,6 @@ namespace Grid.Core.Tests.Commands.Shards;
 /// <summary>Runs commands over several stores as a coordinator does, but without locks.</summary>
 internal sealed class ShardedRig : IDisposable
 {
-    private const int MaxRounds = 100;
-
     private readonly Func<string, string, int> _shardOf;
 
     /// <param name="shardOf">Returns the shard of a keyspace and a key.</param>
@@ -29,11 +27,17 @@ internal sealed class ShardedRig : IDisposable
 
     public CommandRig[] Shards { get; }
 
+    /// <summary>The rounds after which a call fails the test.</summary>
+    public int MaxRounds { get; init; } = 100;
+
     /// <summary>The rounds of fetches of the last call.</summary>
     public int Rounds { get; private set; }
 
     /// <summary>The size of the replies to the fetches of the last call.</summary>
     public long FetchedBytes { get; private set; }
+
+    /// <summary>The size of the fetches of the last call.</summary>
+    public long RequestBytes { get; private set; }
 
     /// <summary>The failed validations of the last call.</summary>
     public int Conflicts { get; private set; }
@@ -55,6 +59,7 @@ internal sealed class ShardedRig : IDisposable
     public byte[] Run(CommandRig shard, byte[] command)
     {
         (Rounds, FetchedBytes, Conflicts, Parts) = (0, 0, 0, []);
+        RequestBytes = 0;
         for (RemoteView? view = null; ; Fetch(view))
         {
             Transaction home = shard.Begin();
@@ -89,6 +94,7 @@ internal sealed class ShardedRig : IDisposable
             transaction.End();
             view.Accept(shard, reply.Span);
             FetchedBytes += reply.Length;
+            RequestBytes += request.Length;
             reply.Release();
             OnFetched?.Invoke(shard);
         }
