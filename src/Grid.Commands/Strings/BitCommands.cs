@@ -13,6 +13,10 @@ internal static class BitCommands
     /// <summary>The bytes that a bulk operation handles in one step of <see cref="Transaction.Spend"/>.</summary>
     private const int BytesPerStep = 64;
 
+    /// <summary>A search reads ever larger parts, so that it fetches little more of another shard's string than it needs.</summary>
+    private const int FirstSearchedBits = 8 << 12;
+    private const int SearchGrowth = 16;
+
     private enum Operator
     {
         And,
@@ -89,8 +93,9 @@ internal static class BitCommands
     private static void Count(CommandContext context, CommandArguments arguments)
     {
         BitRange range = BitRange.Parse(arguments, 2);
-        ReadOnlySpan<byte> value = StringCommands.ValueOf(context.Open(arguments[1]));
-        (long start, long end) = range.Start < 0 && range.Start > range.End ? (0, 0) : range.Resolve(value.Length);
+        Entry entry = context.Open(arguments[1]);
+        (long start, long end) = range.Start < 0 && range.Start > range.End ? (0, 0) : range.Resolve(entry.StringLength);
+        ReadOnlySpan<byte> value = ReadBits(entry, ref start, ref end);
         context.Transaction.Spend((end - start) / 8 / BytesPerStep);
         long count = 0;
         for (; start < end && start % 8 != 0; start++)
@@ -112,13 +117,42 @@ internal static class BitCommands
             _ => throw new CommandException("ERR The bit argument must be 1 or 0."),
         };
         BitRange range = BitRange.Parse(arguments, 3);
-        if (!context.Open(arguments[1]).TryGetString(out ReadOnlySpan<byte> value))
+        Entry entry = context.Open(arguments[1]);
+        (long start, long end) = range.Resolve(entry.StringLength);
+        if (!entry.Exists)
         {
             context.Reply.Integer(seeksSet ? -1 : 0);
             return;
         }
 
-        (long start, long end) = range.Resolve(value.Length);
+        long offset = start;
+        for (long bits = FirstSearchedBits; offset < end; bits *= SearchGrowth)
+        {
+            long partEnd = Math.Min(end, offset + bits);
+            offset += CountLeading(entry, offset, partEnd, seeksSet);
+            if (offset < partEnd)
+                break;
+        }
+
+        // Without an explicit end, the string counts as followed by clear bits.
+        context.Transaction.Spend((offset - start) / 8 / BytesPerStep);
+        context.Reply.Integer(offset < end || (start < end && !seeksSet && arguments.Count < 5) ? offset : -1);
+    }
+
+    /// <summary>Returns the bytes of a range of bits, and makes the range relative to them. A miss leaves it empty.</summary>
+    private static ReadOnlySpan<byte> ReadBits(Entry entry, scoped ref long start, scoped ref long end)
+    {
+        long first = start / 8;
+        ReadOnlySpan<byte> bytes = entry.ReadString(first, ((end + 7) / 8) - first);
+        end = Math.Min(end - (8 * first), 8L * bytes.Length);
+        start = Math.Min(start % 8, end);
+        return bytes;
+    }
+
+    /// <summary>Returns the number of bits in a range that precede the first one with the sought value.</summary>
+    private static long CountLeading(Entry entry, long start, long end, bool seeksSet)
+    {
+        ReadOnlySpan<byte> value = ReadBits(entry, ref start, ref end);
         long offset = start;
         while (offset < end && IsSet(value, offset) != seeksSet)
         {
@@ -128,9 +162,7 @@ internal static class BitCommands
             offset = skipped < 0 ? end : offset + (8L * skipped);
         }
 
-        // Without an explicit end, the string counts as followed by clear bits.
-        context.Transaction.Spend((offset - start) / 8 / BytesPerStep);
-        context.Reply.Integer(offset < end || (start < end && !seeksSet && arguments.Count < 5) ? offset : -1);
+        return offset - start;
     }
 
     private static void Combine(CommandContext context, CommandArguments arguments)
@@ -144,7 +176,7 @@ internal static class BitCommands
         Entry destination = context.Open(arguments[2]);
         int length = 0;
         for (int i = 3; i < arguments.Count; i++)
-            length = Math.Max(length, context.Open(arguments[i]).StringLength);
+            length = Math.Max(length, StringCommands.ValueOf(context.Open(arguments[i])).Length);
         context.Transaction.Spend((long)length * (arguments.Count - 3) / BytesPerStep);
 
         // NOT is XOR with all ones.

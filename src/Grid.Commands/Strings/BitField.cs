@@ -47,11 +47,12 @@ internal static class BitField
     private static long? Run(CommandContext context, Entry entry, Operation operation)
     {
         (long first, long bit) = Math.DivRem(operation.Offset, 8);
-        ReadOnlySpan<byte> old = entry.ReadString(first, (bit + operation.Width + 7) / 8);
+        int length = (int)(bit + operation.Width + 7) / 8;
+        ReadOnlySpan<byte> old = entry.ReadString(first, length);
         operation = operation with { Offset = bit };
         if (operation.Subcommand == Subcommand.Get)
             return operation.Read(old);
-        Span<byte> field = stackalloc byte[old.Length];
+        Span<byte> field = stackalloc byte[length];
         old.CopyTo(field);
         long? result = operation.Write(field);
         if (!field.SequenceEqual(old))

@@ -221,7 +221,10 @@ internal static class StringCommands
     {
         (long start, long end) = (arguments.Integer(2), arguments.Integer(3));
         Entry entry = context.Open(arguments[1]);
-        (long first, long count) = start < 0 && start > end ? (0, 0) : ToRange(start, end, entry.StringLength);
+
+        // Only negative indexes need the length, which can cost a fetch.
+        int length = start < 0 || end < 0 ? entry.StringLength : int.MaxValue;
+        (long first, long count) = start < 0 && start > end ? (0, 0) : ToRange(start, end, length);
         context.Reply.Bulk(entry.ReadString(first, count));
     }
 

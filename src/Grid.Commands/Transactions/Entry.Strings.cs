@@ -10,7 +10,7 @@ internal sealed partial class Entry
 
     /// <summary>The length of the string, or 0 if the entry does not exist.</summary>
     /// <exception cref="CommandException">The entry is a collection.</exception>
-    public int StringLength => _change == KeyChangeKind.Patch ? _patch!.Length : UnpatchedString.Length;
+    public int StringLength => _change == KeyChangeKind.Patch ? _patch!.Length : UnpatchedLength;
 
     /// <summary>Whether the entry is a stored string whose value this transaction has not changed.</summary>
     public bool IsUnchangedString => Type == EntryType.String && _change is null or KeyChangeKind.Expire;
@@ -19,6 +19,22 @@ internal sealed partial class Entry
         !Is(EntryType.String) ? default : _change == KeyChangeKind.Set ? _body.Buffer.Span : StoredString;
 
     private ReadOnlySpan<byte> StoredString => _origin!._remote is { } remote ? remote.Value : LookUp().Value;
+
+    private int UnpatchedLength
+    {
+        get
+        {
+            ReadUnpatched(0, 0, out int length);
+            return length;
+        }
+    }
+
+    /// <summary>Returns the bytes that a value has in a range.</summary>
+    internal static ReadOnlySpan<byte> Slice(ReadOnlySpan<byte> value, long offset, long count, out int length)
+    {
+        length = value.Length;
+        return value[(int)Math.Min(offset, length)..(int)Math.Min(offset + count, length)];
+    }
 
     /// <summary>Gets the string value, which is valid until the next write to this entry or read of a part of it.</summary>
     /// <returns>False if the entry does not exist.</returns>
@@ -30,16 +46,16 @@ internal sealed partial class Entry
     }
 
     /// <summary>Returns the bytes of a range that the string has. They are valid until the next read or write of this entry.</summary>
+    /// <remarks>A void evaluation can get fewer bytes than <see cref="StringLength"/> promises.</remarks>
     /// <exception cref="CommandException">The entry is a collection.</exception>
     public ReadOnlySpan<byte> ReadString(long offset, long count)
     {
-        ReadOnlySpan<byte> unpatched = UnpatchedString;
-        int length = _change == KeyChangeKind.Patch ? _patch!.Length : unpatched.Length;
-        (int start, int end) = ((int)Math.Min(offset, length), (int)Math.Min(offset + count, length));
+        ReadOnlySpan<byte> unpatched = ReadUnpatched(offset, count, out _);
         if (_change != KeyChangeKind.Patch)
-            return unpatched[start..end];
+            return unpatched;
+        (int start, int end) = ((int)Math.Min(offset, _patch!.Length), (int)Math.Min(offset + count, _patch.Length));
         transaction.Spend((end - start) / StringPatch.BlockBytes);
-        return _patch!.Read(unpatched, start, end - start);
+        return _patch.Read(unpatched, start, end - start);
     }
 
     /// <summary>Replaces an entry of any type with a string.</summary>
@@ -65,12 +81,21 @@ internal sealed partial class Entry
         int length = StringLength;
         if (offset - length > GroupGuard.MaxBytes && transaction.Group is { } group)
             throw group.Refuse();
+        (int blocksStart, int blocksLength) = StringPatch.BlocksOf(offset, bytes.Length);
+        if (_change is null && _remote is { HasLength: false } && transaction.IsVoid)
+        {
+            // The string is probably not empty, so the zeros before the part would be wasted.
+            _remote.RequestRange(blocksStart, blocksLength);
+            BeginWrite(bytes: 0);
+            return;
+        }
+
         if (beginsPatch || _change == KeyChangeKind.Patch)
         {
             // The zeros before the part are not logged, but they need memory.
             BeginWrite(Math.Max(0, offset - length));
             long before = (_patch ??= new StringPatch()).EncodedBytes;
-            _patch.Write(UnpatchedString, offset, bytes);
+            _patch.Write(ReadUnpatched(blocksStart, blocksLength, out int storedLength), storedLength, offset, bytes);
             _change = KeyChangeKind.Patch;
             transaction.CountWrite(_patch.EncodedBytes - before);
             return;
@@ -78,10 +103,20 @@ internal sealed partial class Entry
 
         if (_change != KeyChangeKind.Set)
             SetString(UnpatchedString, keepExpiry: true);
-        int growth = Math.Max(0, offset + bytes.Length - length);
+        int growth = Math.Max(0, offset + bytes.Length - _body.Buffer.Length);
         BeginWrite(growth);
         _body.Buffer.GetSpan(growth)[..growth].Clear();
         _body.Buffer.Advance(growth);
         bytes.CopyTo(_body.Buffer.WritableSpan[offset..]);
+    }
+
+    /// <summary>Returns a range of <see cref="UnpatchedString"/>, and its whole length. Only that range is fetched.</summary>
+    private ReadOnlySpan<byte> ReadUnpatched(long offset, long count, out int length)
+    {
+        if (Is(EntryType.String) && _change != KeyChangeKind.Set && _origin!._remote is { } remote)
+            return remote.Read(offset, count, out length);
+        if (_change is null && _remote is { Version: 0 })
+            _remote.RequestRange(offset, count);
+        return Slice(UnpatchedString, offset, count, out length);
     }
 }

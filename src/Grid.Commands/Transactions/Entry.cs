@@ -91,7 +91,7 @@ internal sealed partial class Entry(Transaction transaction)
     internal long Growth => _importedGrowth ?? Change switch
     {
         KeyChangeKind.Set or KeyChangeKind.Create => Storage.Keyspace.BytesOf(Key.Length, _body.Buffer.Length, _expiry != 0) - _storedBytes,
-        KeyChangeKind.Patch => _patch!.Length - StoredString.Length,
+        KeyChangeKind.Patch => _patch!.Length - UnpatchedLength,
         KeyChangeKind.Edit => _origin!._storedBytes + _collection!.Growth - _storedBytes,
         KeyChangeKind.Delete => -_storedBytes,
         _ => (_origin?._storedBytes ?? 0) - _storedBytes,

@@ -13,6 +13,10 @@ namespace Grid.Commands.Transactions;
 /// state has them, and <c>[last field expiry]</c> for a hash whose fields can expire. A string continues with <c>[needs whole value]
 /// [value]</c>, and a collection with <c>[count] [is tree]</c>, <c>[2 * (rank + 1) + has value] [item]</c> for each item, and 0.
 /// </para>
+/// <para>
+/// With <see cref="FetchFlags.WantsRanges"/>, the item requests are ranges of bytes. In place of the value, a large string then has
+/// <c>[length]</c>, <c>[start + 1] [bytes]</c> for each range, and 0. Version 0.8.0 ignores the flag, and the home then asks for the value.
+/// </para>
 /// <para>A reply can leave out any contents, because the call then misses them and asks again.</para>
 /// </remarks>
 internal static class KeyFetches
@@ -101,11 +105,11 @@ internal static class KeyFetches
 
         bool isKnown = entry.Version == request.KnownVersion;
         bool isRationed = request.Flags.HasFlag(FetchFlags.ForGroup) && entry.StoredBytes > GroupGuard.MaxBytes;
-        bool hasValue = type == EntryType.String && !isRationed && !(isKnown && request.Flags.HasFlag(FetchFlags.HasValue))
-            && (request.Flags.HasFlag(FetchFlags.WantsValue)
-                ? reply.Length < FullReplyBytes
-                : TakesUnrequested(request, reply) && entry.StringLength <= MaxUnrequestedStringBytes);
-        reply.WriteByte((byte)(type != EntryType.String ? FetchedState.Collection : hasValue ? FetchedState.StringWithValue : FetchedState.String));
+        ReadOnlySpan<byte> value = default;
+        FetchedState state = type != EntryType.String || !entry.TryGetString(out value) ? FetchedState.Collection
+            : isRationed || (isKnown && request.Flags.HasFlag(FetchFlags.HasValue)) ? FetchedState.String
+            : ChooseStringState(value.Length, request, isKnown, reply);
+        reply.WriteByte((byte)state);
         reply.WriteUInt64(entry.Version);
         reply.WriteByte((byte)type);
         reply.WriteVarLong(entry.StoredExpiry);
@@ -122,8 +126,44 @@ internal static class KeyFetches
         }
 
         reply.WriteByte(transaction.NeedsWholeValue(entry) ? (byte)1 : (byte)0);
-        if (hasValue && entry.TryGetString(out ReadOnlySpan<byte> value))
+        if (state == FetchedState.StringWithValue)
             reply.WriteBytes(value);
+        else if (state == FetchedState.StringWithRanges)
+            WriteRanges(value, request, isKnown, reply);
+    }
+
+    /// <summary>A string is sent whole if it is requested or small, or if the requested ranges amount to half of it.</summary>
+    private static FetchedState ChooseStringState(int length, in Reader request, bool isKnown, PooledBuffer reply)
+    {
+        bool wantsRanges = request.Flags.HasFlag(FetchFlags.WantsRanges);
+        long requestedBytes = 0;
+        SpanReader ranges = new(request.ItemRequests);
+        for (int index = 0; wantsRanges && index < request.ItemRequestCount; index++)
+        {
+            ItemRequest.Read(ref ranges, out long start, out long end, out _);
+            requestedBytes += isKnown && index < request.AnsweredCount ? 0 : Math.Min(end, length) - Math.Min(start, length);
+        }
+
+        bool isWhole = request.Flags.HasFlag(FetchFlags.WantsValue) || requestedBytes > length / 2
+            ? reply.Length < FullReplyBytes
+            : TakesUnrequested(request, reply) && length <= MaxUnrequestedStringBytes;
+        return isWhole ? FetchedState.StringWithValue : wantsRanges ? FetchedState.StringWithRanges : FetchedState.String;
+    }
+
+    private static void WriteRanges(ReadOnlySpan<byte> value, in Reader request, bool isKnown, PooledBuffer reply)
+    {
+        reply.WriteVarInt(value.Length);
+        SpanReader ranges = new(request.ItemRequests);
+        for (int index = 0; index < request.ItemRequestCount && reply.Length < FullReplyBytes; index++)
+        {
+            ItemRequest.Read(ref ranges, out long start, out long end, out _);
+            if ((isKnown && index < request.AnsweredCount) || start >= value.Length)
+                continue;
+            reply.WriteVarInt((int)start + 1);
+            reply.WriteBytes(value[(int)start..(int)Math.Min(end, value.Length)]);
+        }
+
+        reply.WriteByte(0);
     }
 
     /// <summary>Returns 0 unless every field expires. Only then are the time items the first half of all items.</summary>
@@ -142,7 +182,8 @@ internal static class KeyFetches
             WriteLikelyItems(items, type, limits, reply);
         SpanReader requests = new(request.ItemRequests);
         int neighbors = request.ItemRequestCount <= MaxRequestsWithNeighbors ? NeighborItems / 2 : 1;
-        for (int index = 0; index < request.ItemRequestCount && reply.Length < limits.ReplyBytes; index++)
+        int count = request.Flags.HasFlag(FetchFlags.WantsRanges) ? 0 : request.ItemRequestCount;
+        for (int index = 0; index < count && reply.Length < limits.ReplyBytes; index++)
         {
             bool isSearch = ItemRequest.Read(ref requests, out long start, out long end, out ReadOnlySpan<byte> key);
             if (isKnown && index < request.AnsweredCount)
@@ -252,6 +293,7 @@ internal enum FetchFlags : byte
     OnlyRequested = 8,
     IgnoresExpiry = 16,
     ForGroup = 32,
+    WantsRanges = 64,
 }
 
 /// <summary>What a reply has for a key. The numbers are part of the protocol.</summary>
@@ -262,6 +304,9 @@ internal enum FetchedState : byte
     String = 2,
     StringWithValue = 3,
     Collection = 4,
+
+    /// <summary>Only answers <see cref="FetchFlags.WantsRanges"/>, so version 0.8.0 never gets it.</summary>
+    StringWithRanges = 5,
 }
 
 /// <summary>A request for a range of ranks, written as <c>[count] [start]</c>, or for the items around a key, as <c>[0] [key]</c>.</summary>

@@ -7,7 +7,7 @@ namespace Grid.Commands.Transactions;
 
 /// <summary>The fetched state of a key of another shard, all at one version, and what the call has asked of it.</summary>
 /// <remarks><see cref="KeyFetches"/> describes the messages.</remarks>
-internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, ulong hash)
+internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte[] key, ulong hash)
 {
     private const int MaxRequestsPerFetch = 1 << 17;
 
@@ -73,7 +73,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     }
 
     /// <summary>The memory of the fetched contents.</summary>
-    public long FetchedBytes => (_value?.Length ?? 0) + (Items?.FetchedBytes ?? 0);
+    public long FetchedBytes => (_value?.Length ?? 0) + (_ranges?.FetchedBytes ?? 0) + (Items?.FetchedBytes ?? 0);
 
     /// <summary>Whether an evaluation has depended on a state that came from a copy on this silo.</summary>
     public bool IsLocalRead => _isLocal && _isDemanded;
@@ -134,11 +134,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     {
         GuardGroup(missesValue: false);
         view.Miss(this);
-        _requests.Add(new ItemRequest(0, 0, itemKey.ToArray()));
-
-        // The command's arguments name most such keys, so they do not count as guesses.
-        if (_requests.Count - _answeredRequests > MaxRequestsPerFetch)
-            throw CommandException.NotFetched();
+        AddRequest(new ItemRequest(0, 0, itemKey.ToArray()));
     }
 
     /// <summary>Reports a miss of an item within a range of ranks that are all missing.</summary>
@@ -175,7 +171,8 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         PartKey.Write(request, keyspace, key, ref previousKeyspace);
         request.WriteByte((byte)((WasWritten ? FetchFlags.Written : 0) | (_wantsValue ? FetchFlags.WantsValue : 0)
             | (_value is not null ? FetchFlags.HasValue : 0) | (_mayNeedContents || view.HasFewKeys ? 0 : FetchFlags.OnlyRequested)
-            | (IgnoresExpiry ? FetchFlags.IgnoresExpiry : 0) | (view.Group is null ? 0 : FetchFlags.ForGroup)));
+            | (IgnoresExpiry ? FetchFlags.IgnoresExpiry : 0) | (view.Group is null ? 0 : FetchFlags.ForGroup)
+            | (_pageBytes == 0 ? 0 : FetchFlags.WantsRanges)));
         request.WriteUInt64(Version);
         _sentRequests = _requests.Count;
         _omittedRequests = _repeatsAllRequests ? 0 : Math.Max(0, _answeredRequests - MaxRepeatedRequests);
@@ -203,14 +200,19 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         _lastFieldExpiry = Type == ExpiringHashLayout.Type ? reader.ReadVarLong() : 0;
         if (state == FetchedState.Collection)
         {
+            if (_pageBytes != 0)
+                ResetRequests(pageBytes: 0);
             (long count, bool isTree) = (reader.ReadVarLong(), reader.ReadByte() != 0);
             (Items ??= new RemoteItems(this, count, isTree)).Accept(ref reader, reply);
             return;
         }
 
         NeedsWholeValue = reader.ReadByte() != 0;
+        _lacksRanges = _pageBytes != 0 && state == FetchedState.String;
         if (state == FetchedState.StringWithValue && reader.ReadBytes().Length is var length)
             _value = reply.AsMemory(reader.Position - length, length);
+        else if (state == FetchedState.StringWithRanges && reader.ReadVarInt() is var wholeLength)
+            (_ranges ??= new RemoteString(wholeLength)).Accept(ref reader, reply);
     }
 
     /// <summary>Takes a string from a copy on this silo, in place of a fetch. It may be stale, which validation detects.</summary>
@@ -241,6 +243,14 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
 
     private static bool HasPassed(long expiry, long clockMs) => expiry != 0 && expiry <= clockMs;
 
+    /// <summary>The command's arguments name most keys of items and ranges of strings, so they do not count as guesses.</summary>
+    private void AddRequest(ItemRequest request)
+    {
+        _requests.Add(request);
+        if (_requests.Count - _sentRequests > MaxRequestsPerFetch)
+            throw CommandException.NotFetched();
+    }
+
     private void Clear()
     {
         Version = 0;
@@ -249,6 +259,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         StoredBytes = 0;
         Items = null;
         _value = null;
+        _ranges = null;
         _isLocal = false;
     }
 }

@@ -7,7 +7,7 @@ namespace Grid.Commands.Transactions;
 /// The changes of a transaction to a stored string. It holds copies of the changed blocks, so the cost of a read or write does not depend
 /// on the length of the string or on the number of earlier writes.
 /// </summary>
-/// <remarks>Reusable and not thread-safe. Every call must pass the same stored string.</remarks>
+/// <remarks>Reusable and not thread-safe. Every call must pass a part of the same stored string.</remarks>
 internal sealed class StringPatch
 {
     public const int BlockBytes = 64;
@@ -31,16 +31,25 @@ internal sealed class StringPatch
     /// <summary>An upper bound on the size of the encoded patch.</summary>
     public long EncodedBytes => ((long)_positions.Count * BlockBytes) + ((long)_runs.Count * PartOverheadBytes);
 
+    /// <summary>Returns the range of the blocks that a write changes.</summary>
+    public static (int Start, int Length) BlocksOf(int offset, int count) =>
+        (offset - (offset % BlockBytes), ((offset % BlockBytes) + count + BlockBytes - 1) / BlockBytes * BlockBytes);
+
     /// <summary>Overwrites bytes, and extends the string with zeros as needed.</summary>
-    public void Write(ReadOnlySpan<byte> stored, int offset, ReadOnlySpan<byte> bytes)
+    /// <param name="stored">The bytes that the stored string has in the range from <see cref="BlocksOf"/>.</param>
+    /// <param name="storedLength">The length of the whole stored string.</param>
+    /// <param name="offset">The offset of the write.</param>
+    /// <param name="bytes">The new bytes.</param>
+    public void Write(ReadOnlySpan<byte> stored, int storedLength, int offset, ReadOnlySpan<byte> bytes)
     {
-        Length = Math.Max(Math.Max(Length, stored.Length), offset + bytes.Length);
+        Length = Math.Max(Math.Max(Length, storedLength), offset + bytes.Length);
+        int firstBlock = offset / BlockBytes;
         while (!bytes.IsEmpty)
         {
             (int block, int within) = Math.DivRem(offset, BlockBytes);
             int count = Math.Min(bytes.Length, BlockBytes - within);
             if (!_positions.TryGetValue(block, out int position))
-                position = AddBlock(stored, block);
+                position = AddBlock(block, stored, (block - firstBlock) * BlockBytes);
             bytes[..count].CopyTo(_blocks.Buffer.WritableSpan[(position + within)..]);
             bytes = bytes[count..];
             offset += count;
@@ -48,6 +57,9 @@ internal sealed class StringPatch
     }
 
     /// <summary>Returns a copy of a range within <see cref="Length"/>. It is valid until the next read.</summary>
+    /// <param name="stored">The bytes that the stored string has in the range.</param>
+    /// <param name="offset">The start of the range.</param>
+    /// <param name="count">Its length.</param>
     public ReadOnlySpan<byte> Read(ReadOnlySpan<byte> stored, int offset, int count)
     {
         Span<byte> range = _read.Buffer.GetSpan(count)[..count];
@@ -58,7 +70,7 @@ internal sealed class StringPatch
             if (_positions.TryGetValue(block, out int position))
                 _blocks.Buffer.Span.Slice(position + within, part.Length).CopyTo(part);
             else
-                CopyPadded(stored, offset, part);
+                CopyPadded(stored, count - rest.Length, part);
             rest = rest[part.Length..];
             offset += part.Length;
         }
@@ -94,10 +106,10 @@ internal sealed class StringPatch
         destination[present.Length..].Clear();
     }
 
-    private int AddBlock(ReadOnlySpan<byte> stored, int block)
+    private int AddBlock(int block, ReadOnlySpan<byte> stored, int offsetInStored)
     {
         int position = _positions[block] = _blocks.Buffer.Length;
-        CopyPadded(stored, block * BlockBytes, _blocks.Buffer.GetSpan(BlockBytes)[..BlockBytes]);
+        CopyPadded(stored, offsetInStored, _blocks.Buffer.GetSpan(BlockBytes)[..BlockBytes]);
         _blocks.Buffer.Advance(BlockBytes);
         if (_runs is [.., var (first, count)] && first + count == block)
             _runs[^1] = (first, count + 1);
