@@ -334,7 +334,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
         EndUserCode();
     }
 
-    RemoteView IWorkObserver.CreateRemoteView() => new(_firstRandom) { Memory = _call.Host.Memory };
+    RemoteView IWorkObserver.CreateRemoteView() => new(_firstRandom) { Memory = _call.Host.Memory, IsReadOnly = transaction.IsReadOnly };
 
     /// <summary>The result is copied to the log or the client. The next fetch of a void evaluation can add as much as it has fetched.</summary>
     private void CheckMemoryForResult(int replyBytes) => CallMemory.Check(transaction.Remote is { IsComplete: false } remote

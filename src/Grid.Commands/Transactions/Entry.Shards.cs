@@ -48,6 +48,9 @@ internal sealed partial class Entry
     /// <summary>Whether the read of a key of another shard stays valid if the entry expires after the evaluation.</summary>
     internal bool MayExpireBeforeValidation { get; set; }
 
+    /// <summary>Whether a copy on this silo has validated the read, so that the key's shard need not.</summary>
+    internal bool IsValidated { get; set; }
+
     internal int IndexInPart { get; set; }
 
     /// <summary>Returns the <see cref="Version"/>. A missing key gets a version of its own, which any write ends.</summary>
@@ -75,8 +78,6 @@ internal sealed partial class Entry
     internal void Open(RemoteEntry remote)
     {
         (Keyspace, Hash, _remote, _isUntouched, remote.Opened) = (remote.Keyspace, remote.Hash, remote, true, this);
-        _key.Buffer.Write(remote.Key);
-
         StoredState = remote.StateAt(transaction.ClockMs);
         if (StoredState == EntryState.Live)
             (_type, _version, _expiry, _origin, _storedBytes) = (remote.Type, remote.Version, remote.Expiry, this, remote.StoredBytes);

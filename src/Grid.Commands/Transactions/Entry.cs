@@ -11,7 +11,12 @@ internal sealed partial class Entry(Transaction transaction)
     /// <summary>An upper bound on the size of a <see cref="KeyChange"/> without its key and body.</summary>
     private const int ChangeOverheadBytes = 32;
 
-    private readonly ReusableBuffer _key = new();
+    private const int MinKeyBytes = 40;
+    private const int MaxRetainedKeyBytes = 1024;
+
+    /// <summary>Holds the key. It isn't pooled, because a call can open many more entries than a pool keeps.</summary>
+    private byte[] _key = [];
+    private int _keyLength;
 
     /// <summary>The string that was written, or the edits of the collection.</summary>
     private ReusableBuffer _body = new();
@@ -30,7 +35,7 @@ internal sealed partial class Entry(Transaction transaction)
 
     public string Keyspace { get; private set; } = "";
 
-    public ReadOnlySpan<byte> Key => _key.Buffer.Span;
+    public ReadOnlySpan<byte> Key => _remote is { } remote ? remote.Key : _key.AsSpan(0, _keyLength);
 
     public ulong Hash { get; private set; }
 
@@ -187,7 +192,10 @@ internal sealed partial class Entry(Transaction transaction)
     internal void Open(string keyspace, ReadOnlySpan<byte> key, ulong hash, long clockMs)
     {
         (Keyspace, Hash) = (keyspace, hash);
-        _key.Buffer.Write(key);
+        if (_key.Length < key.Length)
+            _key = new byte[Math.Max(key.Length, MinKeyBytes)];
+        key.CopyTo(_key);
+        _keyLength = key.Length;
         _stored = transaction.Store.Find(keyspace);
         EntryView view = default;
         StoredState = _stored?.Lookup(key, hash, clockMs, out view, out _address) ?? EntryState.Missing;
@@ -227,7 +235,8 @@ internal sealed partial class Entry(Transaction transaction)
 
     internal void Close(bool isReused)
     {
-        _key.Clear(isReused);
+        if (_key.Length > MaxRetainedKeyBytes)
+            _key = [];
         _body.Clear(isReused);
         _patch?.Clear(isReused);
         (_stored, _change, _type, _isCollectionOpen, _expiry, _storedBytes) = (null, null, null, false, 0, 0);
@@ -236,6 +245,7 @@ internal sealed partial class Entry(Transaction transaction)
         _remote?.Opened = null;
         _needsFetch = false;
         IsObserved = false;
+        IsValidated = false;
         _addressEvaluation = 0;
         (_remote, _isUntouched, _isRead, _isWatched, _importedGrowth, MayExpireBeforeValidation) = (null, false, false, false, null, false);
     }

@@ -11,6 +11,9 @@ internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte
 {
     private const int MaxRequestsPerFetch = 1 << 17;
 
+    /// <summary>Marks a key as read although no shard has issued a version for its absence.</summary>
+    private const ulong UnissuedVersion = ulong.MaxValue;
+
     /// <summary>The number of answered requests that a fetch repeats. After a conflict or a change of the entry, it repeats all.</summary>
     private const int MaxRepeatedRequests = 64;
 
@@ -77,6 +80,12 @@ internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte
 
     /// <summary>Whether an evaluation has depended on a state that came from a copy on this silo.</summary>
     public bool IsLocalRead => _isLocal && _isDemanded;
+
+    /// <summary>The state of the local copy in which the key was missing, or null. No other shard can validate such a read.</summary>
+    public object? LocalAbsence { get; private set; }
+
+    /// <summary>Whether a call that can't write reads the entry.</summary>
+    public bool IsReadOnly => view.IsReadOnly;
 
     /// <summary>Whether the next fetch includes the entry.</summary>
     public bool IsWanted { get; set; }
@@ -230,6 +239,14 @@ internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte
         view.CountLocalBytes(value.Length);
     }
 
+    /// <summary>Takes the absence of the key from a copy on this silo, in place of a fetch.</summary>
+    public void AcceptLocalAbsence(object state)
+    {
+        _isLocal = true;
+        LocalAbsence = state;
+        Version = UnissuedVersion;
+    }
+
     /// <summary>Forgets a state that came from a copy on this silo. If the call has depended on it, that is a miss.</summary>
     public void DropLocal()
     {
@@ -261,5 +278,6 @@ internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte
         _value = null;
         _ranges = null;
         _isLocal = false;
+        LocalAbsence = null;
     }
 }

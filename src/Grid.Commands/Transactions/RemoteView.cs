@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 
@@ -18,7 +19,8 @@ internal sealed class RemoteView(ulong seed)
     public const int MaxFetchedBytes = 256 << 20;
 
     private const int MaxFewKeys = 64;
-    private const int MaxLocalKeys = 16;
+    private const int MaxLocalKeysOfWrite = 16;
+    private const int MaxLocalBytes = 16 << 20;
     private const int InitialReach = 1024;
     private const int MaxReach = 1 << 22;
     private const int InitialGuessedBytes = 1 << 20;
@@ -26,7 +28,7 @@ internal sealed class RemoteView(ulong seed)
     /// <summary>Most calls need fewer rounds, so their time is later than the writes that they have read.</summary>
     private const int RoundsToPinTimestamps = 4;
 
-    private readonly Dictionary<(string Keyspace, ulong Hash), RemoteEntry> _byHash = [];
+    private readonly Dictionary<ulong, RemoteEntry> _byHash = [];
     private readonly List<RemoteEntry> _entries = [];
     private readonly Dictionary<int, List<RemoteEntry>> _requested = [];
 
@@ -41,6 +43,7 @@ internal sealed class RemoteView(ulong seed)
     private int _guesses;
     private bool _needsMoreReach;
     private bool _hasMissed;
+    private bool _hasDroppedLocalReads;
 
     /// <summary>The number of commands that the evaluation has started before its first miss.</summary>
     private int _progress;
@@ -49,6 +52,9 @@ internal sealed class RemoteView(ulong seed)
     private long _missedBytes;
 
     public ulong Seed => seed;
+
+    /// <summary>Whether the call can't write. It then reads any number of keys from local copies, and fetches only the others.</summary>
+    public bool IsReadOnly { get; init; }
 
     /// <summary>Whether the last evaluation had no miss, and was not a step of a scout.</summary>
     public bool IsComplete => !_hasMissed && !Scouts.IsScouting;
@@ -68,7 +74,7 @@ internal sealed class RemoteView(ulong seed)
     public int RoundsOfAttempt { get; private set; }
 
     /// <summary>Whether the call depends on entries that it has read from copies on this silo.</summary>
-    public bool HasLocalReads => !HasFetched && _entries.Exists(static entry => entry.IsLocalRead);
+    public bool HasLocalReads => !_hasDroppedLocalReads && _entries.Exists(static entry => entry.IsLocalRead);
 
     public long FetchedBytes => _fetchedBytes;
 
@@ -83,8 +89,9 @@ internal sealed class RemoteView(ulong seed)
     /// <summary>How many guesses an evaluation may make. It grows geometrically, so that reading n items takes O(log n) rounds.</summary>
     internal int Reach { get; private set; } = InitialReach;
 
-    /// <summary>Whether the call can still do without a fetch, and has so few keys that none is likely to be stale.</summary>
-    internal bool MayReadLocally => !HasFetched && IsComplete && _entries.Count <= MaxLocalKeys;
+    /// <summary>A call that can write reads copies only if it can do without a fetch, and none of its keys is likely to be stale.</summary>
+    internal bool MayReadLocally =>
+        !_hasDroppedLocalReads && (IsReadOnly ? _fetchedBytes < MaxLocalBytes : IsComplete && _entries.Count <= MaxLocalKeysOfWrite);
 
     /// <summary>Whether it is cheap to fetch even the contents of keys that are only tested, which a script often reads next.</summary>
     internal bool HasFewKeys => _entries.Count <= MaxFewKeys;
@@ -99,7 +106,8 @@ internal sealed class RemoteView(ulong seed)
     /// <summary>Returns the requests for what the evaluations have missed, one for each shard. Earlier requests become obsolete.</summary>
     public List<(int Shard, byte[] Request)> TakeFetches()
     {
-        DropLocalReads();
+        if (!IsReadOnly)
+            DropLocalReads();
         _round++;
         RoundsOfAttempt++;
         _requested.Clear();
@@ -153,8 +161,9 @@ internal sealed class RemoteView(ulong seed)
     /// <summary>Makes the next fetch replace the entries that came from copies on this silo. Call this between evaluations.</summary>
     public void DropLocalReads()
     {
-        if (HasFetched)
+        if (_hasDroppedLocalReads)
             return;
+        _hasDroppedLocalReads = true;
         foreach (RemoteEntry entry in _entries)
             entry.DropLocal();
     }
@@ -219,8 +228,8 @@ internal sealed class RemoteView(ulong seed)
     /// <summary>Returns the entry for a key, which has no contents if it is new.</summary>
     internal RemoteEntry Open(int shard, string keyspace, ReadOnlySpan<byte> key, ulong hash, out bool isNew)
     {
-        RemoteEntry? entry = _byHash.GetValueOrDefault((keyspace, hash));
-        while (entry is not null && !key.SequenceEqual(entry.Key))
+        _byHash.TryGetValue(hash, out RemoteEntry? entry);
+        while (entry is not null && !(entry.Keyspace == keyspace && key.SequenceEqual(entry.Key)))
             entry = entry.NextWithSameHash;
         isNew = entry is null;
         if (entry is null)
@@ -279,8 +288,9 @@ internal sealed class RemoteView(ulong seed)
 
     private void Index(RemoteEntry entry)
     {
-        entry.NextWithSameHash = _byHash.GetValueOrDefault((entry.Keyspace, entry.Hash));
-        _byHash[(entry.Keyspace, entry.Hash)] = entry;
+        ref RemoteEntry? first = ref CollectionsMarshal.GetValueRefOrAddDefault(_byHash, entry.Hash, out _);
+        entry.NextWithSameHash = first;
+        first = entry;
     }
 
     /// <summary>Returns null if there is no memory. The call keeps the copy while it waits, so it must leave room for other work.</summary>

@@ -33,7 +33,7 @@ internal sealed partial class Transaction
         Dictionary<int, List<Entry>> byShard = [];
         foreach (Entry entry in _remoteEntries)
         {
-            if (entry.Read == KeyRead.None && !entry.IsChanged)
+            if (entry.IsValidated || (entry.Read == KeyRead.None && !entry.IsChanged))
                 continue;
             if (!byShard.TryGetValue(entry.Shard, out List<Entry>? entries))
                 byShard.Add(entry.Shard, entries = []);

@@ -22,6 +22,9 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
     /// <inheritdoc cref="_routing"/>
     public KeyspaceRouting Routing => _routing;
 
+    /// <summary>Whether <see cref="Routing"/> is still that of the silo.</summary>
+    public bool IsRoutingCurrent => ReferenceEquals(_routing, currentRouting());
+
     /// <summary>The prefixes for which a rule would save calls across shards.</summary>
     public SharedPrefixes SharedPrefixes { get; } = new();
 

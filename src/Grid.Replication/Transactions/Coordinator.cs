@@ -23,7 +23,7 @@ internal sealed partial class Coordinator(
 
     public SuspendedCommits Suspended { get; } = new(term, decisions);
 
-    public LocalCopyReader LocalReads { get; } = new(outbox);
+    public LocalCopyReader LocalReads { get; } = new(term, outbox);
 
     /// <summary>The time on the monotonic clock before which no call starts to change other shards.</summary>
     public long PauseUntilMs { get; set; } = long.MinValue;
@@ -78,7 +78,7 @@ internal sealed partial class Coordinator(
             Locks.ClaimForScan(call);
 
         // A call that must wait here also queues on the other shards, whose keys would change in the meantime.
-        if (!call.IsGranted)
+        if (!call.IsGranted || !LocalReads.TryValidate(transaction, Commands.KeyCheck!))
             call.View?.DropLocalReads();
         if (call.View is { IsComplete: false })
             Fetch(call, now);

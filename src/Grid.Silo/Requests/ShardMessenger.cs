@@ -1,6 +1,8 @@
 using Grid.Node.Copies;
 using Grid.Node.Primaries;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
+using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 using Grid.Silo.Contracts;
 using Grid.Transport;
@@ -30,6 +32,7 @@ internal sealed class ShardMessenger : IShardMessenger
     private readonly ISiloConnections _connections;
     private readonly IGrainFactory _grains;
     private readonly MessagesInTransit _inTransit;
+    private readonly SiloClock _clock;
 
     /// <summary>A thread always uses the same queue, and threads rarely share one, so that they deliver in parallel.</summary>
     private readonly MessageQueue[] _queues;
@@ -44,6 +47,7 @@ internal sealed class ShardMessenger : IShardMessenger
         _connections = connections;
         _grains = grains;
         _inTransit = new MessagesInTransit(time);
+        _clock = SiloClock.Of(time);
         _queues = [.. Enumerable.Range(0, 4 * Environment.ProcessorCount).Select(_ => new MessageQueue(Deliver, ThreadPoolWorkQueue.Instance))];
     }
 
@@ -58,6 +62,8 @@ internal sealed class ShardMessenger : IShardMessenger
         _copies.Reads.Note();
         return _copies.Find(shard) is { IsFreed: false } hosted ? hosted.Copy : null;
     }
+
+    public Instant? ReadClock() => _clock.Now;
 
     /// <summary>Queues a message for a primary that is probably on this silo. It never uses a connection, so messages cannot circle.</summary>
     public void Receive(int shard, ReadOnlySpan<byte> message) => _queues[Environment.CurrentManagedThreadId % _queues.Length].Add(shard, message);

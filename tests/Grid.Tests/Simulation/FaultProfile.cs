@@ -225,7 +225,7 @@ internal static partial class FaultProfile
         (["AsksNoGrantsDuringCall", "ParksGrants"], plan => Reliable(plan) with { OwnKeys = 1, LongProcedures = 0.3 }),
         ([Transactions], plan => AcrossShards(plan) with { Primary = plan.Keys % 3 == 0 ? plan.Primary with { Keyspaces = SmallCaches } : plan.Primary }),
         (["VotesUncommitted", "AnnouncesUncommitted", "ResolvesUncommitted", "PreparesChangedKeys", "SkipsValidation", "ValidatesLockedKeys",
-            "ReadsLockedDirectly", "PassesLocks", "CommandPassesLocks"], Contention),
+            "ReadsLockedDirectly", "PassesLocks", "CommandPassesLocks", "TrustsLocalCopy"], Contention),
         (["ClearsLockedKeys", "ExpiresLockedKeys", "AppliesAnyPrepare"], LongLocks),
         (["ReopensEvictedSession"], plan => LongLocks(plan) with { Primary = LongLocks(plan).Primary with { SessionsMax = 2 } }),
         (["EvictsLockedKeys"], plan => LongLocks(plan) with { Primary = LongLocks(plan).Primary with { Keyspaces = SmallCaches } }),

@@ -38,7 +38,8 @@ public sealed class TransactionSimulationTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData(FaultProfile.Transactions, "PartAborted", "MessageValidated", "MessageConflict", "DirectRead", "UnfetchedRead")]
+    [InlineData(
+        FaultProfile.Transactions, "PartAborted", "MessageValidated", "MessageConflict", "DirectRead", "UnfetchedRead", "LocalValidation")]
     [InlineData(FaultProfile.TransactionFailovers, "PartAborted", "Coup")]
     [InlineData(FaultProfile.PersistedTransactions, "Restored")]
     [InlineData(FaultProfile.TransactionLosses, "LossAccepted")]

@@ -16,7 +16,7 @@ internal sealed partial class CommandExecutor
 
     bool IShardRules.MaySkipFetch => Coordinator is { LocalReads.IsPaused: false };
 
-    void IShardRules.ReadLocalCopy(RemoteEntry entry) => Coordinator?.LocalReads.Read(entry, _now);
+    void IShardRules.ReadLocalCopy(RemoteEntry entry) => Coordinator?.LocalReads.Read(entry, KeyCheck!.Routing, _now);
 
     ShardRange IShardRules.ShardsOf(string keyspace) =>
         KeyCheck is null ? ShardRange.Only : Coordinator is null ? default : KeyCheck.ShardsOf(keyspace);

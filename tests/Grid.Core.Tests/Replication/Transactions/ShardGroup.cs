@@ -7,6 +7,7 @@ using Grid.Formats.Transactions;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
+using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 using Grid.Storage;
 using Xunit;
@@ -53,6 +54,9 @@ internal sealed class ShardGroup : IShardMessenger
 
     /// <summary>The copies of other shards that each home finds on its silo.</summary>
     public Dictionary<int, ShardCopy> LocalCopies { get; } = [];
+
+    /// <summary>Returns the time after an evaluation that has read <see cref="LocalCopies"/>. It can change the shards first.</summary>
+    public Func<Instant>? Clock { get; set; }
 
     public PrimaryRig this[int shard] => _rigs[shard];
 
@@ -162,6 +166,8 @@ internal sealed class ShardGroup : IShardMessenger
     }
 
     ShardCopy? IShardMessenger.FindLocalCopy(int shard) => LocalCopies.GetValueOrDefault(shard);
+
+    Instant? IShardMessenger.ReadClock() => Clock?.Invoke();
 
     private void Start(ShardCopy copy, ShardRecord before, long epoch, long nowMs = 0)
     {
