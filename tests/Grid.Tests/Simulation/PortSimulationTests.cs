@@ -1,3 +1,4 @@
+using Grid.Tests.Simulation.Port;
 using Xunit;
 
 namespace Grid.Tests.Simulation;
@@ -24,6 +25,11 @@ public sealed class PortSimulationTests(ITestOutputHelper output)
     public void Pipelined_scripts_and_transactions_keep_their_order_for_every_reader() =>
         SeedRun.Pass(output, seeds: 3, static plan => FaultProfile.For(FaultProfile.RedisChains, plan))
             .Expect(timesPerSeed: 0.5, "PortChecked", "PortGroup", "PortChainRead", "StepDown");
+
+    [Fact]
+    public void The_same_holds_for_scripts_that_follow_chains_of_keys() =>
+        SeedRun.Pass(output, seeds: 3, static plan => PortWorkload.AddTo(Plan(plan), hasWalks: true))
+            .Expect(timesPerSeed: 0.5, "PortChecked", "PortScript", "LateFetch", "StepDown");
 
     /// <summary>Tables and bit masks of shards change their behavior beyond 64.</summary>
     [Fact]

@@ -1,6 +1,7 @@
 using Grid.Commands.Transactions;
 using Grid.Formats.Transactions;
 using Grid.Replication.Copies;
+using Grid.Replication.Time;
 using Grid.Replication.Transactions;
 
 namespace Grid.Tests.Simulation;
@@ -13,6 +14,9 @@ internal sealed class ShardMessages(SimPrimary sender) : IShardMessenger
 {
     private const int MaxRepeatDelayUs = 1_000_000;
 
+    /// <summary>A script that still fetches in this round has had a scout.</summary>
+    private const int LateRound = 14;
+
     private readonly World _world = sender.Silo.World;
 
     public void Send(int shard, ReadOnlySpan<byte> message)
@@ -22,6 +26,8 @@ internal sealed class ShardMessages(SimPrimary sender) : IShardMessenger
             return;
         TransactionMessage read = TransactionMessage.Read(message);
         _world.Count($"Message{read.Kind}");
+        if (read is { Kind: TransactionMessageKind.Fetch, Round: LateRound })
+            _world.Count("LateFetch");
         if (HasUnfetchedRead(read))
             _world.Count("UnfetchedRead");
         _world.Note($"{sender.Silo.Name} shard {read.Sender} sends {read.Kind} of {read.Id}, round {read.Round}, to shard {shard}");
@@ -33,6 +39,12 @@ internal sealed class ShardMessages(SimPrimary sender) : IShardMessenger
     }
 
     public ShardCopy? FindLocalCopy(int shard) => sender.Silo.Slots.FirstOrDefault(slot => slot.Shard == shard)?.Copy;
+
+    public Instant? ReadClock()
+    {
+        _world.Count("LocalValidation");
+        return sender.Now;
+    }
 
     private static bool HasUnfetchedRead(in TransactionMessage message)
     {

@@ -167,15 +167,17 @@ internal static class RedisLibrary
         bool hasMissed = view is not null && view.Misses != misses;
         if (hasMissed && run.Scout is { } scout)
             return scout.Suspend(a);
-        if (hasMissed && run.Guesses.TryGuess(view!, sandbox.Interpreter.Stack, run.Command.Span, out LuaValue guess))
+        ReplyGuesses? guesses = view is not null && run.Scout is null ? run.Guesses : null;
+        guesses?.CountCommand(view!);
+        if (hasMissed && guesses!.TryGuess(view!, sandbox.Interpreter.Stack, run.Command.Span, out LuaValue guess))
             return a.Return(guess);
 
         RespReader reader = new(run.Reply.Span);
         if (run.Reply.Span[0] == (byte)RespType.Error)
             return Fail(a, ScriptReplies.Read(ref reader, run.IsResp3, budget), raisesErrors);
         LuaValue result = a.AreResultsIgnored ? LuaValue.Nil : ScriptReplies.Read(ref reader, run.IsResp3, budget);
-        if (view is not null && !hasMissed)
-            run.Guesses.Learn(view, sandbox.Interpreter.Stack, result);
+        if (!hasMissed)
+            guesses?.Learn(view!, sandbox.Interpreter.Stack, result);
         return a.Return(result);
     }
 

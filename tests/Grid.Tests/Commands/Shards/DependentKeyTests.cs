@@ -31,7 +31,7 @@ public sealed class DependentKeyTests(ITestOutputHelper output)
         { EachId + "t = t + cjson.decode(redis.call('GET', 'j' .. id)).total end return t", 4 },
         { EachId + "if redis.call('EXISTS', 'h' .. id) == 0 then break end t = t + redis.call('HGET', 'h' .. id, 'total') end return t", 4 },
         { EachId + "t = t + redis.call('HGET', 'h' .. redis.call('GET', 's' .. id):gsub('end', '0'), 'total') end return t", 6 },
-        { EachId + "redis.call('RENAME', 'h' .. id, 'moved' .. id) t = t + 1 end return t", 4 },
+        { EachId + "redis.call('RENAME', 'h' .. id, 'moved' .. id) t = t + 1 end return t", 5 },
         { "local function get(k) return redis.call('GET', k) end " + EachId + "t = t + #get('s' .. id) + #get('j' .. id):match('%d+') end return t", 5 },
         { "local t = 0 for id in function() return redis.call('LPOP', 'ids') or nil end do t = t + #redis.call('GET', 's' .. id) end return t", 8 },
         { "local t = 0 while redis.call('GET', 's' .. t) do t = t + 1 end return t", 5 },
@@ -43,7 +43,8 @@ public sealed class DependentKeyTests(ITestOutputHelper output)
         Walk + "id = redis.call('GET', 's' .. id) end return t",
         Walk + "id = redis.call('HGET', 'links', id) end return t",
         Walk + "local key = 'h' .. id id = redis.call('HGET', key, 'next') redis.call('DEL', key) end return t",
-        Walk + "id = select(2, pcall(function() return redis.pcall('GET', 's' .. id) end)) end return t",
+        Walk + "id = assert(select(2, pcall(function() return redis.pcall('GET', 's' .. id) end))) end return t",
+        Walk + "id = redis.call('GET', 's' .. id) or 'none' end return t",
         "local function walk(id) return id == 'end' and 0 or 1 + walk(redis.call('GET', 's' .. id)) end return walk('0')",
         EachId + "local total = tonumber(redis.call('HGET', 'h' .. id, 'total')) assert(total > t) t = total end return t",
     ];
@@ -113,8 +114,8 @@ public sealed class DependentKeyTests(ITestOutputHelper output)
     [Fact]
     public void A_search_for_the_first_existing_key_does_not_fetch_without_end()
     {
-        Cost cost = Measure(10, ["EVAL", "local i = -20 while not redis.call('GET', 's' .. i) do i = i + 1 end return i", "0"]);
-        Assert.InRange(cost.Transferred, 0, 50_000);
+        const string Script = "local i = 20 while redis.call('EXISTS', i == 0 and 'links' or 'none' .. i) == 0 do i = i - 1 end return i";
+        Assert.InRange(Measure(10, ["EVAL", Script, "0"]).Transferred, 0, 50_000);
     }
 
     [Fact]

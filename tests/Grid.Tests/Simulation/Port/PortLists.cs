@@ -9,7 +9,10 @@ namespace Grid.Tests.Simulation.Port;
 /// Pipelines that append to lists on any shards and read them, with single commands, MULTI, WATCH and scripts. Half of the lists are stored
 /// as strings. The checks use only the replies and the final state.
 /// </summary>
-internal sealed class PortLists(World world, SimRandom random)
+/// <param name="world">The simulation.</param>
+/// <param name="random">The source of the commands.</param>
+/// <param name="hasWalks">Whether some scripts also follow chains of keys, which takes scouts.</param>
+internal sealed class PortLists(World world, SimRandom random, bool hasWalks)
 {
     private const int MaxSteps = 3;
     private const int MaxPipelined = 5;
@@ -115,11 +118,12 @@ internal sealed class PortLists(World world, SimRandom random)
         Call call = Begin(connection, "Script", steps);
         bool writes = Array.Exists(steps, static step => step.Element is not null);
         bool isByHash = random.Chance(0.7);
+        bool walks = hasWalks && writes && !isByHash;
         string[] declared = [.. steps.Take(random.Chance(0.8) ? steps.Length : 1).Select(static step => step.Key)];
         string[] command =
         [
             (isByHash ? "EVALSHA" : "EVAL") + (writes ? "" : "_RO"),
-            isByHash ? SimScripts.AppendSha : SimScripts.Append,
+            isByHash ? SimScripts.AppendSha : walks ? SimScripts.AppendBetweenWalks : SimScripts.Append,
             declared.Length.ToString(CultureInfo.InvariantCulture),
             .. declared,
             .. steps.SelectMany(static step => (string[])[step.Key, step.Element is { } element ? $"{element}," : ""]),

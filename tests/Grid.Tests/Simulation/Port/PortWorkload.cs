@@ -17,11 +17,11 @@ internal sealed class PortWorkload : IWorkload
     private readonly List<SimPort> _ports = [];
     private readonly List<PortConnection> _connections = [];
 
-    private PortWorkload(World world, bool hasChains)
+    private PortWorkload(World world, bool hasChains, bool hasWalks)
     {
         _world = world;
         _random = world.RandomOf("Redis clients");
-        _lists = new PortLists(world, _random);
+        _lists = new PortLists(world, _random, hasWalks);
         _jobs = new PortJobs(world, _random);
         _flags = new PortFlags(world, _random, Connect);
         _chains = new PortChains(world, _random, Connect);
@@ -40,7 +40,7 @@ internal sealed class PortWorkload : IWorkload
         connection.Unanswered == 0 || (connection.IsOpen && _jobs.IsBlockedWithoutTimeout(connection)));
 
     /// <summary>Adds the ports to a plan with several shards, and slows its other clients.</summary>
-    public static SimPlan AddTo(SimPlan plan, bool hasChains = false) => plan with
+    public static SimPlan AddTo(SimPlan plan, bool hasChains = false, bool hasWalks = false) => plan with
     {
         Silos = 4,
         Clients = 1,
@@ -49,7 +49,7 @@ internal sealed class PortWorkload : IWorkload
         NemesisMs = 600,
         HandOverMs = 700,
         Primary = plan.Primary with { Replicas = 2 },
-        Script = world => world.Workload = new PortWorkload(world, hasChains),
+        Script = world => world.Workload = new PortWorkload(world, hasChains, hasWalks),
     };
 
     /// <summary>Checks the replies and the final state. A loss spreads to other shards, and voids them.</summary>

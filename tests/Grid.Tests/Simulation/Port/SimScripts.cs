@@ -33,6 +33,21 @@ internal static class SimScripts
         return results
         """.PadRight(ScriptLoading.MinHashedBytes);
 
+    /// <summary>Runs <see cref="Append"/> in the middle of two chains of keys, each of which names the next. The first call creates them.</summary>
+    public static readonly string AppendBetweenWalks = $"""
+        local function walk(name)
+          local link = redis.call('HGET', name .. 0, 'next')
+          if not link then
+            for i = 0, 15 do redis.call('HSET', name .. i, 'next', i + 1) end
+          end
+          while link and link ~= '16' do link = redis.call('HGET', name .. link, 'next') end
+        end
+        walk('before')
+        local results = (function() {Append} end)()
+        walk('after')
+        return results
+        """;
+
     [SuppressMessage("Security", "CA5350", Justification = "The protocol names a script by its SHA-1.")]
     public static string AppendSha { get; } = Convert.ToHexStringLower(SHA1.HashData(Encoding.ASCII.GetBytes(Append)));
 
