@@ -2,8 +2,8 @@ namespace Grid.Commands.Transactions;
 
 /// <summary>A run of a call's code that waits at each miss instead of starting over. It only finds the keys that the call needs.</summary>
 /// <remarks>
-/// Each step is a void evaluation with a new transaction, so a scout doesn't see the writes of its earlier steps. It may therefore fetch the
-/// wrong keys, but it can't affect a result.
+/// Each step is a void evaluation with a new transaction, so a scout doesn't see the writes of its earlier steps. It may therefore fetch
+/// the wrong keys, but it can't affect a result.
 /// </remarks>
 internal interface IScout
 {

@@ -15,6 +15,6 @@ internal interface IShardMessenger
     /// <summary>Returns this silo's current copy of a shard, or null. A copy must stop being current before its memory is freed.</summary>
     ShardCopy? FindLocalCopy(int shard) => null;
 
-    /// <summary>Returns the current time, which is later than that of the running step, or null if local copies can't validate reads.</summary>
+    /// <summary>Returns the current time instead of that of the running step, or null if local copies can't validate reads.</summary>
     Instant? ReadClock() => null;
 }

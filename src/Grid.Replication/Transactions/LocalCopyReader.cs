@@ -62,7 +62,7 @@ internal sealed class LocalCopyReader(PrimaryTerm term, Outbox outbox)
     /// <returns>False if the call must fetch those keys after all, because no message could validate one of the others.</returns>
     public bool TryValidate(Transaction transaction, ShardKeyCheck keys)
     {
-        if (transaction.Remote is not { IsReadOnly: true, IsComplete: true, HasLocalReads: true })
+        if (transaction.Remote is not { IsReadOnly: true, IsComplete: true, HasLocalReads: true } view)
             return true;
 
         // The process may have paused since the step began, so the leases must hold at a time after all reads.
@@ -73,8 +73,13 @@ internal sealed class LocalCopyReader(PrimaryTerm term, Outbox outbox)
             if (entry.Read == KeyRead.None || !entry.Remote!.IsLocalRead)
                 continue;
             entry.IsValidated = isHomeSettled && entry.Read != KeyRead.WatchedAbsent && IsUnchanged(entry.Remote, keys.Routing, now!.Value);
-            if (!entry.IsValidated && entry.Remote.LocalAbsence is not null)
-                return false;
+            if (entry.IsValidated || entry.Remote.LocalAbsence is null)
+                continue;
+
+            // The call could have fetched this key in its earlier round.
+            if (view.HasFetched)
+                OnConflict(view);
+            return false;
         }
 
         return keys.IsRoutingCurrent;
@@ -90,7 +95,7 @@ internal sealed class LocalCopyReader(PrimaryTerm term, Outbox outbox)
             _pauseCalls /= 2;
     }
 
-    /// <summary>Reports that a participant has rejected a call's reads.</summary>
+    /// <summary>Reports that a call's reads have failed their validation.</summary>
     public void OnConflict(RemoteView view)
     {
         if (!view.HasLocalReads)
@@ -125,9 +130,11 @@ internal sealed class LocalCopyReader(PrimaryTerm term, Outbox outbox)
     /// <summary>Returns whether a linearizable read finds that a key has not changed since the call read it.</summary>
     private bool IsUnchanged(RemoteEntry entry, KeyspaceRouting routing, Instant now)
     {
-        if (outbox.Messenger!.FindLocalCopy(entry.Shard) is not { } copy || !LeasedRead.TryBegin(copy, entry.Keyspace, now, out Keyspace? data))
+        ShardCopy? copy = outbox.Messenger!.FindLocalCopy(entry.Shard);
+        if (copy is null || !LeasedRead.TryBegin(copy, entry.Keyspace, now, out Keyspace? data))
             return false;
-        OperationStatus status = LeasedRead.Find(copy, data, routing.FindBacked(entry.Keyspace), entry.Key, entry.Hash, now, out SharedEntry found);
+        BackedKeyspace? backed = routing.FindBacked(entry.Keyspace);
+        OperationStatus status = LeasedRead.Find(copy, data, backed, entry.Key, entry.Hash, now, out SharedEntry found);
         bool isUnchanged = entry.LocalAbsence is Absence absence
             ? status == OperationStatus.NotFound && absence == Absence.In(copy, data)
             : status == OperationStatus.Ok && found.Version == entry.Version;
@@ -136,7 +143,7 @@ internal sealed class LocalCopyReader(PrimaryTerm term, Outbox outbox)
         return isUnchanged;
     }
 
-    /// <summary>A key that is missing in two lookups was missing in between, if this is the same before the first and after the second.</summary>
+    /// <summary>If this is equal before and after two lookups that both miss a key, the key was also missing in between.</summary>
     /// <param name="Copy">The copy.</param>
     /// <param name="Keyspace">The keyspace, or null if the copy has none.</param>
     /// <param name="Version">The version of the keyspace's last removal of a key, or without a keyspace, that of any last mutation.</param>

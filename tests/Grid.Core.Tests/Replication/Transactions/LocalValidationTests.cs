@@ -107,7 +107,7 @@ public sealed class LocalValidationTests
     [Fact]
     public void A_watch_of_a_missing_key_gets_its_version_from_the_primary()
     {
-        Ticket ticket = _shards.Begin(0, [new Op(OperationKind.ReadCommand, "0a") { Encoded = CommandRig.Encode("GRID.WATCH", "1none") }], 7, 1);
+        Ticket ticket = _shards.Begin(new Op(OperationKind.ReadCommand, "0a") { Encoded = CommandRig.Encode("GRID.WATCH", "1none") });
         _shards.Deliver();
         Assert.Equal(_shards.Do(ReadCommand("GRID.WATCH", "1none")).Value, ticket.Done.Only.Value);
         Assert.Equal(TransactionMessageKind.Fetch, _shards.Sent[0].Kind);

@@ -19,21 +19,22 @@ public sealed class DependentKeyTests(ITestOutputHelper output)
 {
     private const int Shards = 8;
     private const string EachId = "local t = 0 for _, id in ipairs(redis.call('LRANGE', 'ids', 0, -1)) do ";
+    private const string Get = "local function get(k) return redis.call('GET', k) end ";
     private const string Walk = "local t, id = 0, '0' while id ~= 'end' do t = t + 1 ";
 
-    private static readonly CommandTable Commands =
-        CommandTable.Standard.With(new ScriptCommands(NullLogger.Instance, new FakeTimeProvider(), static () => new GridOptions()).Commands);
+    private static readonly CommandTable Commands = CommandTable.Standard.With(
+        new ScriptCommands(NullLogger.Instance, new FakeTimeProvider(), static () => new GridOptions()).Commands);
 
     /// <summary>Loops whose iterations don't depend on each other, with the most rounds that each may take.</summary>
     public static TheoryData<string, int> Loops => new()
     {
         { EachId + "t = t + tonumber(redis.call('HGET', 'h' .. id, 'total')) end return t", 4 },
         { EachId + "t = t + cjson.decode(redis.call('GET', 'j' .. id)).total end return t", 4 },
-        { EachId + "if redis.call('EXISTS', 'h' .. id) == 0 then break end t = t + redis.call('HGET', 'h' .. id, 'total') end return t", 4 },
+        { EachId + "if redis.call('EXISTS', 'h' .. id) < 1 then break end t = t + redis.call('HGET', 'h' .. id, 'total') end return t", 4 },
         { EachId + "t = t + redis.call('HGET', 'h' .. redis.call('GET', 's' .. id):gsub('end', '0'), 'total') end return t", 6 },
         { EachId + "redis.call('RENAME', 'h' .. id, 'moved' .. id) t = t + 1 end return t", 5 },
-        { "local function get(k) return redis.call('GET', k) end " + EachId + "t = t + #get('s' .. id) + #get('j' .. id):match('%d+') end return t", 5 },
-        { "local t = 0 for id in function() return redis.call('LPOP', 'ids') or nil end do t = t + #redis.call('GET', 's' .. id) end return t", 8 },
+        { Get + EachId + "t = t + #get('s' .. id) + #get('j' .. id):match('%d+') end return t", 5 },
+        { Get + "local t = 0 for id in function() return redis.call('LPOP', 'ids') or nil end do t = t + #get('s' .. id) end return t", 8 },
         { "local t = 0 while redis.call('GET', 's' .. t) do t = t + 1 end return t", 5 },
     };
 
@@ -53,7 +54,7 @@ public sealed class DependentKeyTests(ITestOutputHelper output)
     private static string[] Obstacles =>
     [
         "local t = 0 while redis.call('INCR', 'count') < 60 do t = t + redis.call('HGET', 'h' .. t, 'total') * 0 + 1 end return t",
-        "redis.call('SET', 'at', 0) " + Walk + "id = redis.call('GET', 's' .. redis.call('GET', 'at')) redis.call('SET', 'at', id) end return t",
+        Get + "redis.call('SET', 'at', 0) " + Walk + "id = get('s' .. get('at')) redis.call('SET', 'at', id) end return t",
         "redis.call('SET', 'go', 1) " + Walk + "id = redis.call('GET', 's' .. id) while not redis.call('GET', 'go') do end end return t",
         Walk + "id = coroutine.wrap(function() coroutine.yield(redis.call('GET', 's' .. id)) end)() end return t",
         Walk + "id = setmetatable({}, {__index = function(_, k) return redis.call('GET', k) end})['s' .. id] end return t",
@@ -93,8 +94,11 @@ public sealed class DependentKeyTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void An_atomic_batch_continues_after_a_command_that_fails_on_a_guess() =>
-        Assert.Equal(1, Measure(100, Batch("ATOMIC", Enumerable.Range(0, 100).Select(static i => new[] { "LSET", $"l{i}", "0", "x" }))).Rounds);
+    public void An_atomic_batch_continues_after_a_command_that_fails_on_a_guess()
+    {
+        string[] batch = Batch("ATOMIC", Enumerable.Range(0, 100).Select(static i => new[] { "LSET", $"l{i}", "0", "x" }));
+        Assert.Equal(1, Measure(100, batch).Rounds);
+    }
 
     [Fact]
     public void A_group_read_fetches_all_its_streams_at_once()
@@ -200,7 +204,10 @@ public sealed class DependentKeyTests(ITestOutputHelper output)
     }
 
     private static string[] Batch(string mode, IEnumerable<string[]> commands) =>
-        ["GRID.BATCH", mode, "0", .. commands.SelectMany(static command => new[] { "default", Encoding.Latin1.GetString(CommandRig.Encode(command)) })];
+    [
+        "GRID.BATCH", mode, "0",
+        .. commands.SelectMany(static command => new[] { "default", Encoding.Latin1.GetString(CommandRig.Encode(command)) }),
+    ];
 
     private Cost Measure(int count, string[] command)
     {
@@ -211,7 +218,7 @@ public sealed class DependentKeyTests(ITestOutputHelper output)
         long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
         Reply reply = Reply.Parse(encoded);
         Assert.False(reply.IsError, reply.Text);
-        output.WriteLine($"{count} IDs: {rig.Rounds} rounds, {allocated} bytes allocated, {rig.RequestBytes + rig.FetchedBytes} transferred");
+        output.WriteLine($"{count} IDs: {rig.Rounds} rounds, {allocated} B allocated, {rig.RequestBytes + rig.FetchedBytes} transferred");
         return new Cost(reply.ToPlainText(), rig.Rounds, allocated, rig.RequestBytes + rig.FetchedBytes);
     }
 

@@ -118,7 +118,7 @@ internal sealed class PortLists(World world, SimRandom random, bool hasWalks)
         Call call = Begin(connection, "Script", steps);
         bool writes = Array.Exists(steps, static step => step.Element is not null);
         bool isByHash = random.Chance(0.7);
-        bool walks = hasWalks && writes && !isByHash;
+        bool walks = hasWalks && writes && !isByHash && random.Chance(0.3);
         string[] declared = [.. steps.Take(random.Chance(0.8) ? steps.Length : 1).Select(static step => step.Key)];
         string[] command =
         [

@@ -33,7 +33,7 @@ internal static class SimScripts
         return results
         """.PadRight(ScriptLoading.MinHashedBytes);
 
-    /// <summary>Runs <see cref="Append"/> in the middle of two chains of keys, each of which names the next. The first call creates them.</summary>
+    /// <summary>Runs <see cref="Append"/> between two chains, in which each key names the next. The first call creates them.</summary>
     public static readonly string AppendBetweenWalks = $"""
         local function walk(name)
           local link = redis.call('HGET', name .. 0, 'next')
@@ -48,11 +48,16 @@ internal static class SimScripts
         return results
         """;
 
-    [SuppressMessage("Security", "CA5350", Justification = "The protocol names a script by its SHA-1.")]
-    public static string AppendSha { get; } = Convert.ToHexStringLower(SHA1.HashData(Encoding.ASCII.GetBytes(Append)));
+    private static readonly Dictionary<string, byte[]> Texts =
+        new[] { Append, AppendBetweenWalks }.ToDictionary(ShaOf, Encoding.ASCII.GetBytes);
+
+    public static string AppendSha { get; } = ShaOf(Append);
 
     public static ScriptCommands Engine { get; } =
         new(NullLogger.Instance, new StoppedClock(), static () => new SimPortSettings()) { Port = new KnownScript() };
+
+    [SuppressMessage("Security", "CA5350", Justification = "The protocol names a script by its SHA-1.")]
+    private static string ShaOf(string script) => Convert.ToHexStringLower(SHA1.HashData(Encoding.ASCII.GetBytes(script)));
 
     /// <summary>A step of the simulation takes no time, so no script reaches its time limit.</summary>
     private sealed class StoppedClock : TimeProvider
@@ -60,10 +65,10 @@ internal static class SimScripts
         public override long GetTimestamp() => 1;
     }
 
-    /// <summary>Every silo has the script's text. Fetching it would need a second thread.</summary>
+    /// <summary>Every silo has the text of each script. Fetching it would need a second thread.</summary>
     private sealed class KnownScript : IScriptPort
     {
-        public byte[]? FindScript(string sha) => sha == AppendSha ? Encoding.ASCII.GetBytes(Append) : null;
+        public byte[]? FindScript(string sha) => Texts.GetValueOrDefault(sha);
 
         public Task<byte[]?> FetchScriptAsync(string silo, string sha) => throw new NotSupportedException();
 
