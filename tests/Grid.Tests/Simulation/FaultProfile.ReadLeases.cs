@@ -53,7 +53,7 @@ internal static partial class FaultProfile
         (["ForgetsRequiredOffset"], plan => SlowStreams(Contention(plan)) with { PrimaryWrites = 0, Readers = 1, Transactions = 0.05 }),
         ([
             "IgnoresPrepare", "ForgetsInheritedPrepares", "ValidatesUnderReaders", "EndsExclusionWhileLocked", "ValidatesPastReaders",
-            "ValidatesUnseenReads", "ReadsUncommittedLocalCopy", "CommandReadsPendingKey", "ValidatesLocallyPastReaders",
+            "ValidatesUnseenReads", "ReadsUncommittedLocalCopy", "CommandReadsPendingKey",
         ], plan => WithReaders(Contention(plan)) with
         {
             ChaosMs = 4000,

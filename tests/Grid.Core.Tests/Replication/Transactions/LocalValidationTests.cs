@@ -93,6 +93,14 @@ public sealed class LocalValidationTests
     }
 
     [Fact]
+    public void An_uncommitted_read_at_the_home_leaves_the_validation_to_the_primary()
+    {
+        _shards[0].Copy.CommittedSeen = 0;
+        Assert.Equal("[1 2]", Read("MGET", "0a", "1b"));
+        Assert.Equal(TransactionMessageKind.Validate, _shards.Sent[0].Kind);
+    }
+
+    [Fact]
     public void A_change_of_the_routing_during_the_evaluation_makes_the_call_fetch()
     {
         _shards.Clock = () =>
