@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Grid.Formats.Operations;
 
-/// <summary>The number in the result for each keyspace of a <see cref="CacheLeaseRequest"/>. Earlier primaries return 0 or 1.</summary>
+/// <summary>The number in the result for each keyspace of a <see cref="CacheLeaseRequest"/>.</summary>
 internal enum CacheAccess
 {
     /// <summary>The holder may cache the keyspace.</summary>
@@ -17,7 +17,7 @@ internal enum CacheAccess
 }
 
 /// <summary>The constants and hashes that a primary and the holders of its cache leases share.</summary>
-/// <remarks>See src/docs/internals/leased-cache.md for the protocol, and src/docs/reference/formats.md for the layouts.</remarks>
+/// <remarks>See src/docs/internals/near-cache.md for the protocol, and src/docs/reference/formats.md for the layouts.</remarks>
 internal static class CacheLease
 {
     /// <summary>The number of slots in which a primary tracks the keys of its holders.</summary>
@@ -35,7 +35,7 @@ internal static class CacheLease
     /// <summary>The number in the result of a get whose keyspace can be cached, unless the primary has marked the key.</summary>
     public const long Offer = 2;
 
-    /// <summary>The flags of the polls for changes that form a request. A primary of version 0.7.0 answers them at once, as polls.</summary>
+    /// <summary>The flags of the polls for changes that form a request.</summary>
     public const OperationFlags RequestFlags = OperationFlags.ForCache | OperationFlags.WithEvents | OperationFlags.WithoutWait;
 
     /// <summary>Such a poll has no position, so it reveals no keys wherever it is answered as a poll.</summary>

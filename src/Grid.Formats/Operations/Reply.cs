@@ -129,7 +129,6 @@ public ref struct OperationResult
 
     /// <summary>
     /// Whether a command has made the mutation with <see cref="Version"/>, and has not only found it. The result then has the number 1.
-    /// Primaries before version 0.4.0 never report it.
     /// </summary>
     internal readonly bool HasWritten => Status == OperationStatus.Ok && HasValue && Number == 1;
 
@@ -186,7 +185,7 @@ public ref struct OperationResult
         OperationResult result = default;
         result.Status = (OperationStatus)reader.ReadByte();
         byte fields = reader.ReadByte();
-        if (result.Status > OperationStatus.FormatLevelTooLow || fields > 0x0F)
+        if (result.Status > OperationStatus.RoutingChanged || fields > 0x0F)
             throw new MalformedException($"Result status {(byte)result.Status} with fields {fields:x2} is not known to this version.");
         result.HasValue = (fields & ValueField) != 0;
         if (result.HasValue)

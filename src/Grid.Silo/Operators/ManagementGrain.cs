@@ -30,8 +30,6 @@ internal sealed class ManagementGrain(GridSettings settings, CallGate gate, Clus
         GridOptions options = settings.Current;
         ClusterInfo info = new(options.ShardCount, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, Version)
         {
-            HasUsers = gate.HasUsers,
-            SupportedFormatLevel = FormatLevels.Current,
             FormatLevel = format.IsRaised ? FormatLevels.Current : 0,
         };
         return new(info.With(options.Routing));

@@ -3,7 +3,6 @@ using System.Threading.Channels;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Routes;
-using Grid.Formats.Operations;
 using Grid.Testing;
 using Grid.Tests.Transport;
 using Grid.Transport;
@@ -164,7 +163,7 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
     {
         if (call.ReturnType == typeof(IGridManagementGrain))
         {
-            ClusterInfo info = new(1, 1, 1, "test") { FormatLevel = FormatLevels.Current };
+            ClusterInfo info = new(1, 1, 1, "test");
             return Played.Of<IGridManagementGrain>((_, _) => new ValueTask<ClusterInfo>(info));
         }
 
