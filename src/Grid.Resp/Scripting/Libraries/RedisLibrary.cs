@@ -169,7 +169,7 @@ internal static class RedisLibrary
             return scout.Suspend(a);
         ReplyGuesses? guesses = view is not null && run.Scout is null ? run.Guesses : null;
         guesses?.CountCommand(view!);
-        if (hasMissed && guesses!.TryGuess(view!, sandbox.Interpreter.Stack, run.Command.Span, out LuaValue guess))
+        if (hasMissed && guesses!.TryGuess(view!, sandbox.Interpreter.Stack, run, out LuaValue guess))
             return a.Return(guess);
 
         RespReader reader = new(run.Reply.Span);

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text;
 using Grid.Commands.Transactions;
 using Grid.Storage;
 
@@ -58,17 +59,17 @@ internal sealed class ReplyGuesses(int arguments)
     }
 
     /// <summary>Returns whether there is a better guess than the reply of a command that has missed.</summary>
-    public bool TryGuess(RemoteView view, CallStack stack, ReadOnlySpan<byte> command, out LuaValue reply)
+    public bool TryGuess(RemoteView view, CallStack stack, ScriptCall run, out LuaValue reply)
     {
         reply = default;
         int place = stack.HashCallSite();
         bool isAllowed = _guesses < (view.Scouts.IsSlow ? MaxSlowGuesses : Allowance) && view.HasRoomForGuesses;
-        if (!isAllowed || _sites?.ContainsKey(place) is not true)
+        if (!isAllowed || IsScan(run.Arguments[0]) || _sites?.ContainsKey(place) is not true)
             return false;
 
         // A script that follows links gets the same link again, and then only repeats its commands.
         ref Site site = ref CollectionsMarshal.GetValueRefOrNullRef(_sites, place);
-        ulong hash = KeyHash.Compute(command);
+        ulong hash = KeyHash.Compute(run.Command.Span);
         if (site.LastCommand != hash)
             _newGuesses++;
         else if (site.NewGuesses == _newGuesses)
@@ -79,6 +80,9 @@ internal sealed class ReplyGuesses(int arguments)
         reply = site.Reply;
         return true;
     }
+
+    /// <summary>An earlier cursor would send the script back to the part that it has read.</summary>
+    private static bool IsScan(ReadOnlySpan<byte> name) => name.Length >= 4 && Ascii.EqualsIgnoreCase(name[^4..], "SCAN"u8);
 
     private struct Site
     {

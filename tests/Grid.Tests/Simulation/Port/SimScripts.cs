@@ -38,9 +38,9 @@ internal static class SimScripts
         local function walk(name)
           local link = redis.call('HGET', name .. 0, 'next')
           if not link then
-            for i = 0, 15 do redis.call('HSET', name .. i, 'next', i + 1) end
+            for i = 0, 29 do redis.call('HSET', name .. i, 'next', i + 1) end
           end
-          while link and link ~= '16' do link = redis.call('HGET', name .. link, 'next') end
+          while link and link ~= '30' do link = redis.call('HGET', name .. link, 'next') end
         end
         walk('before')
         local results = (function() {Append} end)()
