@@ -1,6 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Grid.Client;
+using Grid.Client.Keyspaces;
+using Grid.Client.Near;
+using Grid.Client.Operations;
+using Grid.Formats.Operations;
 
 namespace Grid.Caching.Hybrid;
 
@@ -15,6 +19,8 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
     /// <summary>Leaves room for the prefixes of entry keys and lock names.</summary>
     private const int MaxKeyBytes = GridLimits.KeyBytesMax - 256;
 
+    private const int MaxStackBytes = 256;
+
     /// <summary>A factory that runs for longer than this can store a value that it computed before a removal.</summary>
     private static readonly TimeSpan TombstoneLifetime = TimeSpan.FromMinutes(1);
 
@@ -24,7 +30,13 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
     private static readonly CallOptions Linearizable = new() { ReadMode = ReadMode.Linearizable };
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
+    private static readonly ResultReader<Guid> Mark = static (_, in result) =>
+        result.Value.Length == CachedEntry.MarkLength ? new Guid(result.Value) : Guid.Empty;
+
     public IKeyspace All { get; } = grid.GetKeyspace(options.Keyspace, options.KeyspaceOptions);
+
+    /// <summary>The calls of Grid's own keyspace, which can read without allocating, or null for a mock.</summary>
+    private KeyspaceCalls? Calls => field ??= Keyspace.TryOf(All)?.Calls;
 
     /// <summary>
     /// Returns whether values are cached under a key. It must be at most 65,280 bytes of valid UTF-8. Like .NET's cache, this excludes
@@ -54,6 +66,26 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
     public ValueTask<GridEntry<byte[]>> GetAsync(string key, CancellationToken token) =>
         All.GetEntryAsync(Name(EntryPrefix, key), Linearizable, token);
 
+    /// <summary>Returns whether the keyspace has <see cref="KeyspaceSettings.LeasedCache"/>, by asking the primary of a tag.</summary>
+    public Task<bool> IsLeasedAsync(string tag, CancellationToken token) => Calls is { } calls
+        ? LeaseProbe.IsOfferedAsync(calls.Dispatcher, calls.Name, Name(TagPrefix, tag), calls.Settings(Linearizable), token)
+        : Task.FromResult(false);
+
+    /// <summary>Returns the version of an entry or its tombstone, or 0. Only for a keyspace with leases.</summary>
+    public ValueTask<ulong> GetVersionAsync(string key, CancellationToken token) =>
+        ReadAsync(OperationKind.Peek, EntryPrefix, key, Readers.Version, token);
+
+    /// <summary>Returns the mark of a tag, or an empty one. Only for a keyspace with leases.</summary>
+    public ValueTask<Guid> GetCurrentMarkAsync(string tag, CancellationToken token) =>
+        ReadAsync(OperationKind.Get, TagPrefix, tag, Mark, token);
+
+    /// <summary>Gives an absent key a tombstone, and returns its version. Returns 0 if the key is not absent.</summary>
+    public async ValueTask<ulong> AddTombstoneAsync(string key, TimeSpan minLifetime, CancellationToken token)
+    {
+        SetOptions ifAbsent = SetOptions.IfAbsent with { TimeToLive = minLifetime > TombstoneLifetime ? minLifetime : TombstoneLifetime };
+        return (await SetAsync(key, CachedEntry.Removed.ToArray(), ifAbsent, token).ConfigureAwait(false)).Version;
+    }
+
     public ValueTask<SetResult> SetAsync(string key, byte[] entry, SetOptions condition, CancellationToken token) =>
         All.SetAsync(Name(EntryPrefix, key), entry, condition, default, token);
 
@@ -63,8 +95,9 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
     /// <summary>Returns the mark of a tag, and creates one if the tag has none.</summary>
     public async ValueTask<(Guid Mark, ulong Version)> GetMarkAsync(string tag, CancellationToken token)
     {
-        GetOrAddResult<byte[]> mark = await All.GetOrAddAsync(Name(TagPrefix, tag), Guid.NewGuid().ToByteArray(), TagLifetime, default, token)
-            .ConfigureAwait(false);
+        byte[] created = options.NewMark().ToByteArray();
+        GetOrAddResult<byte[]> mark =
+            await All.GetOrAddAsync(Name(TagPrefix, tag), created, TagLifetime, default, token).ConfigureAwait(false);
         return (new Guid(mark.Value), mark.Version);
     }
 
@@ -79,6 +112,14 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
 
     /// <summary>Parses the key of a change into an entry's key or a tag.</summary>
     public static (bool IsTag, string Name) Read(ReadOnlySpan<byte> key) => (key[0] == TagPrefix, Utf8.GetString(key[1..]));
+
+    private ValueTask<T> ReadAsync<T>(OperationKind kind, byte prefix, string name, ResultReader<T> reader, CancellationToken token)
+    {
+        Span<byte> key = stackalloc byte[MaxStackBytes];
+        key[0] = prefix;
+        key = Utf8.TryGetBytes(name, key[1..], out int length) ? key[..(1 + length)] : Name(prefix, name);
+        return Calls!.Read(kind, key, reader, null, Linearizable, token);
+    }
 
     private static byte[] Name(byte prefix, string name)
     {

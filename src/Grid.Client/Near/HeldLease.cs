@@ -9,7 +9,9 @@ namespace Grid.Client.Near;
 /// <param name="Keyspaces">The entries of each keyspace that the lease covers, by <see cref="LeasedKeyspace.Index"/>.</param>
 internal sealed record LeaseTerms(int Session, long UntilMs, long ClockOffsetMs, NearShard?[] Keyspaces)
 {
-    public NearShard? Find(LeasedKeyspace keyspace) => keyspace.Index < Keyspaces.Length ? Keyspaces[keyspace.Index] : null;
+    /// <summary>Returns a keyspace's entries, or null. The lease may cover an earlier keyspace with the same index.</summary>
+    public NearShard? Find(LeasedKeyspace keyspace) =>
+        keyspace.Index < Keyspaces.Length && Keyspaces[keyspace.Index] is { } entries && entries.Leased == keyspace ? entries : null;
 }
 
 /// <summary>The holder's side of the cache lease on one shard, without I/O or a clock.</summary>
@@ -42,14 +44,14 @@ internal sealed class HeldLease(NearStore store, int shard)
 
         // Rule C2: the invalidations take effect before the lease does.
         foreach (ushort slot in grant.Slots)
-            Invalidate(before, slot);
+            Invalidate(before, slot, grant.Cleared);
         Acknowledged = grant.Sequence;
 
         NearShard?[] keyspaces = new NearShard?[covered.Count == 0 ? 0 : covered.Max(static keyspace => keyspace.Index) + 1];
         foreach (LeasedKeyspace keyspace in covered)
         {
             keyspaces[keyspace.Index] = _terms?.Find(keyspace)
-                ?? new NearShard(new NearName(keyspace.Name, CacheLease.SeedOf(keyspace.Name, grant.Seed)), shard) { IsLeased = true };
+                ?? new NearShard(new NearName(keyspace.Name, CacheLease.SeedOf(keyspace.Name, grant.Seed)), shard) { Leased = keyspace };
         }
 
         foreach (NearShard uncovered in before.OfType<NearShard>().Except(keyspaces.OfType<NearShard>()))
@@ -71,7 +73,7 @@ internal sealed class HeldLease(NearStore store, int shard)
             store.Close(keyspace);
     }
 
-    private void Invalidate(NearShard?[] keyspaces, ushort slot)
+    private void Invalidate(NearShard?[] keyspaces, ushort slot, long[] cleared)
     {
         if (slot != CacheLease.AllSlots)
         {
@@ -80,6 +82,9 @@ internal sealed class HeldLease(NearStore store, int shard)
         }
 
         foreach (NearShard keyspace in keyspaces.OfType<NearShard>())
-            store.Flush(keyspace);
+        {
+            if (cleared.Length == 0 || cleared.Contains(keyspace.Keyspace.Seed))
+                store.Flush(keyspace);
+        }
     }
 }

@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
+using Grid.Client.Routing;
 using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
 
@@ -18,25 +18,30 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     /// <summary>How often the primary learns that an entry is still being read.</summary>
     private const int ReportUseEverySeconds = 10;
 
+    /// <summary>Deferred fills start only while the client has fewer operations outstanding, so that they don't delay its calls.</summary>
+    private const int MaxOperationsForFills = 4096;
+
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Measured in real time, because disposal must not depend on a test clock that nothing advances.</summary>
     private static readonly TimeSpan MaxReturnWait = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _lock = new();
-    private readonly ConcurrentDictionary<string, LeasedKeyspace> _keyspaces = new(StringComparer.Ordinal);
-    private volatile LeasedKeyspace[] _all = [];
+    private readonly LeasedKeyspaces _keyspaces = new();
+    private readonly DeferredFills _deferred = new(store.CapacityBytes / 2);
     private volatile Renewals? _renewals;
     private ITimer? _timer;
     private Task? _returned;
     private long _barredUntilMs = long.MinValue;
     private volatile bool _isClosed;
 
-    public bool IsInUse => _all.Length > 0;
+    public bool IsInUse => _keyspaces.All.Length > 0;
 
     public NearStore Store => store;
 
     public NearClock Clock => clock;
+
+    public ReadMeter Meter { get; init; } = dispatcher.Meter.Reads;
 
     /// <summary>Identifies this process to operators.</summary>
     public string HolderName { get; init; } = $"{Environment.MachineName}:{Environment.ProcessId}";
@@ -48,55 +53,69 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     public Action<TimeSpan>? OnBarStarted { get; init; }
 
     /// <summary>A keyspace for a request that needs none.</summary>
-    public LeasedKeyspace AnyKeyspace => _all[0];
+    public LeasedKeyspace AnyKeyspace => _keyspaces.All[0];
 
-    public void OnOffered(string keyspace)
+    public void OnOffered(PendingOperation read, int shard, ReadOnlySpan<byte> key, int valueBytes)
     {
-        if (!_keyspaces.TryGetValue(keyspace, out LeasedKeyspace? known) && _all.Length < CacheLease.MaxKeyspaces)
-        {
-            lock (_lock)
-            {
-                if (!_keyspaces.TryGetValue(keyspace, out known) && _all.Length < CacheLease.MaxKeyspaces)
-                {
-                    _all = [.. _all, known = new LeasedKeyspace(keyspace, _all.Length)];
-                    _keyspaces[keyspace] = known;
-                }
-            }
-        }
+        long nowMs = clock.NowMs;
+        if (_keyspaces.GetOrAdd(read.Keyspace, nowMs) is not { } known || !known.TryOffer(nowMs) || !MayHold(nowMs))
+            return;
 
-        known?.Offer(clock.NowMs);
+        // If the primary has declined to mark the key under a lease, it would decline again.
+        bool lackedLease = read is not (LeasedFill or BackgroundRead or LeaseProbe) && dispatcher.Router.FindLocal(shard) is null;
+        int bytes = NearEntry.OverheadBytes + key.Length + valueBytes;
+        if (lackedLease && bytes <= store.MaxEntryBytes && _deferred.TryAdd(known, read.Kind, key, bytes, nowMs))
+            EnsureTicking();
     }
 
-    public bool TryRead(ShardSet shards, int shard, PendingOperation operation, int index, in Operation data, out bool isLast)
+    /// <summary>Returns a keyspace that a primary has offered, or null.</summary>
+    public LeasedKeyspace? FindKeyspace(string name) => _keyspaces.Find(name);
+
+    /// <summary>Returns the entry that answers a linearizable get or peek, or null. It does not count the read.</summary>
+    public NearEntry? Find(LeasedKeyspace keyspace, OperationKind kind, ReadOnlySpan<byte> key)
     {
-        isLast = false;
-        if (!_keyspaces.TryGetValue(operation.Keyspace, out LeasedKeyspace? keyspace) || _renewals is not { } all || all.Shards != shards)
-            return false;
+        if (!dispatcher.TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing))
+            return null;
+        if (_renewals is not { } all || all.Shards != shards)
+            return null;
+        int shard = routing.ShardOf(keyspace.Name, key, shards.Count);
         LeaseRenewal renewal = all.ByShard[shard];
+        if (renewal.Terms is null || dispatcher.IsClosed)
+            return null;
+
+        // Rule C8. An earlier write removes the entry before it ends, so look for calls first.
+        dispatcher.Order.NoteRead(keyspace.Name);
+        ShardSession session = shards.SessionOf(keyspace.Name);
+        if (session.FindEarlier(shard, keyspace.Name, key) == EarlierCalls.Any)
+            return null;
         long nowMs = clock.NowMs;
-        if (Find(renewal, keyspace, data, nowMs) is not { } entry)
-            return false;
+        if (FindUnderLease(renewal, keyspace, kind, key, nowMs) is not { } entry)
+            return null;
 
         // A fill can have joined the entry since this read was checked, and would then return its value too. None joins once it is filled.
-        if (!entry.HasAnswered && !(shards.SessionOf(keyspace.Name).FindEarlier(shard, keyspace.Name, data.Key) != EarlierCalls.Any
-            && Find(renewal, keyspace, data, clock.NowMs) == entry && store.TryMarkAnswered(entry)))
+        if (!entry.HasAnswered && !(session.FindEarlier(shard, keyspace.Name, key) != EarlierCalls.Any
+            && FindUnderLease(renewal, keyspace, kind, key, clock.NowMs) == entry && store.TryMarkAnswered(entry)))
         {
-            return false;
+            return null;
         }
 
+        keyspace.NoteRead(nowMs);
         renewal.NoteRead(nowMs);
         int seconds = (int)(nowMs / 1000);
-        if (entry.IsFound && seconds - entry.ReportedAtSeconds >= ReportUseEverySeconds && renewal.TryNoteUse(data.Key))
+        if (entry.IsFound && seconds - entry.ReportedAtSeconds >= ReportUseEverySeconds && renewal.TryNoteUse(key))
             entry.ReportedAtSeconds = seconds;
+        return entry;
+    }
+
+    public void CountHit(LeasedKeyspace keyspace)
+    {
         keyspace.CountHit();
-        dispatcher.Meter.Reads.CountLeased(LeasedOutcome.Hit);
-        isLast = operation.Accept(index, shard, entry.ToResult(data.Kind));
-        return true;
+        Meter.CountLeased(LeasedOutcome.Hit);
     }
 
     public PendingOperation? BeginFill(ShardSet shards, int shard, PendingOperation operation, int index, in Operation data)
     {
-        if (!_keyspaces.TryGetValue(operation.Keyspace, out LeasedKeyspace? keyspace) || dispatcher.Router.FindLocal(shard) is not null)
+        if (_keyspaces.Find(operation.Keyspace) is not { } keyspace || dispatcher.Router.FindLocal(shard) is not null)
             return null;
         LeaseRenewal renewal = RenewalsOf(shards).ByShard[shard];
         long nowMs = clock.NowMs;
@@ -104,10 +123,11 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
 
         // Without a lease, the primary may be blocked by a long call, which only a direct read can pass.
         NearShard? entries = nowMs < terms?.UntilMs ? terms.Find(keyspace) : null;
-        if (keyspace.IsOffered)
+        if (keyspace.IsOffered && operation is not BackgroundRead)
         {
             keyspace.CountMiss();
-            dispatcher.Meter.Reads.CountLeased(entries is not null ? LeasedOutcome.Miss : LeasedOutcome.NoLease);
+            Meter.CountLeased(entries is not null ? LeasedOutcome.Miss : LeasedOutcome.NoLease);
+            keyspace.NoteRead(nowMs);
             renewal.NoteRead(nowMs);
             renewal.Start(nowMs);
         }
@@ -123,7 +143,7 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     /// <summary>Returns whether the client may ask for leases.</summary>
     public bool MayHold(long nowMs) => !_isClosed && !dispatcher.IsClosed && nowMs >= Volatile.Read(ref _barredUntilMs);
 
-    public LeasedKeyspace[] OfferedKeyspaces() => Array.FindAll(_all, static keyspace => keyspace.IsOffered);
+    public LeasedKeyspace[] OfferedKeyspaces() => Array.FindAll(_keyspaces.All, static keyspace => keyspace.IsOffered);
 
     public void OnRefused(LeasedKeyspace keyspace, CacheAccess access, long nowMs)
     {
@@ -175,9 +195,10 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
         await returned.WaitAsync(MaxReturnWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private NearEntry? Find(LeaseRenewal renewal, LeasedKeyspace keyspace, in Operation read, long nowMs) =>
+    private NearEntry? FindUnderLease(
+        LeaseRenewal renewal, LeasedKeyspace keyspace, OperationKind kind, ReadOnlySpan<byte> key, long nowMs) =>
         renewal.Terms is { } terms && nowMs < terms.UntilMs && terms.Find(keyspace) is { } entries
-            ? store.FindLeased(entries, read.Key, read.Kind, nowMs + terms.ClockOffsetMs)
+            ? store.FindLeased(entries, key, kind, nowMs + terms.ClockOffsetMs)
             : null;
 
     private static Task ReturnAllAsync(Renewals? renewals) =>
@@ -189,13 +210,48 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
         LeaseRenewal[] renewals = _renewals?.ByShard ?? [];
         foreach (LeaseRenewal renewal in renewals)
             renewal.Tick(nowMs);
+        if (!_deferred.IsEmpty)
+            _deferred.RemoveAll(fill => TryRepeat(fill, nowMs), nowMs);
         lock (_lock)
         {
-            if (Array.Exists(_renewals?.ByShard ?? [], static renewal => renewal.IsActive))
+            if (!_deferred.IsEmpty || Array.Exists(_renewals?.ByShard ?? [], static renewal => renewal.IsActive))
                 return;
             _timer?.Dispose();
             _timer = null;
         }
+    }
+
+    /// <summary>Asks for the lease of a deferred fill, or else starts it. Returns false if it must wait.</summary>
+    private bool TryRepeat(DeferredFill fill, long nowMs)
+    {
+        if (!MayHold(nowMs) || !fill.Keyspace.IsOffered || dispatcher.Cluster.Shards is not { } shards)
+            return true;
+        LeaseRenewal renewal = RenewalsOf(shards).ByShard[dispatcher.Routing.ShardOf(fill.Keyspace.Name, fill.Key, shards.Count)];
+        renewal.NoteRead(nowMs);
+        renewal.Start(nowMs);
+        if (renewal.Terms is not { } terms || nowMs >= terms.UntilMs || terms.Find(fill.Keyspace) is not { } entries)
+            return false;
+        if (store.Contains(entries, fill.Key))
+            return true;
+        if (dispatcher.HasWaitingCalls
+            || dispatcher.Capacity.Used.Operations >= Math.Min(MaxOperationsForFills, dispatcher.Capacity.MaxOperations / 2))
+        {
+            return false;
+        }
+
+        GridClientOptions options = dispatcher.Options;
+        CallSettings settings = new(options.Durability, ReadMode.Linearizable, (int)options.Timeout.TotalMilliseconds, MaxStalenessMs: 1);
+        BackgroundRead read = new(fill.Keyspace.Name, fill.Kind, settings);
+        try
+        {
+            dispatcher.Start(read, new Operation { Kind = fill.Kind, Key = fill.Key });
+        }
+        catch (ObjectDisposedException)
+        {
+            // The client needs no cache any more.
+        }
+
+        return true;
     }
 
     /// <summary>A re-created cluster has other shards, and the client has another ID there.</summary>

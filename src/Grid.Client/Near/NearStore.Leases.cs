@@ -21,6 +21,9 @@ internal sealed partial class NearStore
         return entry;
     }
 
+    /// <summary>Returns whether a key has an entry or a placeholder.</summary>
+    public bool Contains(NearShard shard, ReadOnlySpan<byte> key) => _table.Find(shard.Keyspace, key)?.Shard == shard;
+
     /// <summary>Makes the fills that share an entry return its value too (rule C8). Returns false if it has been removed.</summary>
     public bool TryMarkAnswered(NearEntry entry)
     {
@@ -73,7 +76,7 @@ internal sealed partial class NearStore
             _table.FindAll(slot, CacheLease.Slots, _found);
             foreach (NearEntry entry in _found)
             {
-                if (!entry.Shard.IsLeased || entry.Shard.Number != shard)
+                if (entry.Shard.Leased is null || entry.Shard.Number != shard)
                     continue;
                 Remove(entry);
                 _invalidated++;

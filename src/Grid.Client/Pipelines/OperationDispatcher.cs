@@ -163,7 +163,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>Starts an operation on the key in <paramref name="data"/>.</summary>
     public void Start(PendingOperation operation, in Operation data)
     {
-        if (ReadsLocally && LeasedReads.Allows(operation, data) && TryReadLocally(operation, data))
+        if (Router.HasLocalShards && LeasedReads.Allows(operation, data) && TryReadLocally(operation, data))
             return;
         if (Outages.TryReject(operation, data.Key))
             return;
@@ -231,12 +231,10 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Passes on the offer of a lease that a result may contain.</summary>
-    public void NoteOffer(PendingOperation? operation, in OperationResult result)
-    {
-        if (result.Number == CacheLease.Offer && operation is { Kind: OperationKind.Get or OperationKind.Peek })
-            LeasedCache?.OnOffered(operation.Keyspace);
-    }
+    /// <summary>Returns whether a result has the offer of a lease, which the caller must pass to <see cref="LeasedCache"/>.</summary>
+    [MemberNotNullWhen(true, nameof(LeasedCache))]
+    public bool IsOffer([NotNullWhen(true)] PendingOperation? operation, in OperationResult result) =>
+        result.Number == CacheLease.Offer && operation is { Kind: OperationKind.Get or OperationKind.Peek } && LeasedCache is not null;
 
     /// <summary>Shuts down the client. Pending calls fail with their known outcome, and new calls are rejected.</summary>
     public async ValueTask DisposeAsync()
@@ -254,7 +252,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         await Detours.CloseAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Completes a read on the calling thread if this process can answer it; see <see cref="ShardSet.TryReadLocally"/>.</summary>
+    /// <summary>Completes a read on the calling thread if a local copy can answer it; see <see cref="ShardSet.TryReadLocally"/>.</summary>
     private bool TryReadLocally(PendingOperation operation, in Operation data)
     {
         if (!TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing) || IsClosed)

@@ -7,14 +7,22 @@ namespace Grid.Commands.Transactions;
 
 /// <summary>The fetched state of a key of another shard, all at one version, and what the call has asked of it.</summary>
 /// <remarks><see cref="KeyFetches"/> describes the messages.</remarks>
-internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, ulong hash)
+internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte[] key, ulong hash)
 {
     private const int MaxRequestsPerFetch = 1 << 17;
 
-    /// <summary>Every request has all of them, so that the shard can answer them again at once if the entry has changed.</summary>
+    /// <summary>Marks a key as read although no shard has issued a version for its absence.</summary>
+    private const ulong UnissuedVersion = ulong.MaxValue;
+
+    /// <summary>The number of answered requests that a fetch repeats. After a conflict or a change of the entry, it repeats all.</summary>
+    private const int MaxRepeatedRequests = 64;
+
+    /// <summary>A fetch repeats the answered ones, so that the shard can answer them again at once if the entry has changed.</summary>
     private readonly List<ItemRequest> _requests = [];
     private int _answeredRequests;
     private int _sentRequests;
+    private int _omittedRequests;
+    private bool _repeatsAllRequests;
     private bool _wantsValue;
     private bool _mayNeedContents;
     private bool _isDemanded;
@@ -61,17 +69,23 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
             if (_value is { } value)
                 return value.Span;
             GuardGroup(missesValue: true);
+            view.Miss(this, _wantsValue ? 0 : StoredBytes);
             _wantsValue = true;
-            view.Miss(this);
             return default;
         }
     }
 
     /// <summary>The memory of the fetched contents.</summary>
-    public long FetchedBytes => (_value?.Length ?? 0) + (Items?.FetchedBytes ?? 0);
+    public long FetchedBytes => (_value?.Length ?? 0) + (_ranges?.FetchedBytes ?? 0) + (Items?.FetchedBytes ?? 0);
 
     /// <summary>Whether an evaluation has depended on a state that came from a copy on this silo.</summary>
     public bool IsLocalRead => _isLocal && _isDemanded;
+
+    /// <summary>The state of the local copy in which the key was missing, or null. No other shard can validate such a read.</summary>
+    public object? LocalAbsence { get; private set; }
+
+    /// <summary>Whether a call that can't write reads the entry.</summary>
+    public bool IsReadOnly => view.IsReadOnly;
 
     /// <summary>Whether the next fetch includes the entry.</summary>
     public bool IsWanted { get; set; }
@@ -129,11 +143,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
     {
         GuardGroup(missesValue: false);
         view.Miss(this);
-        _requests.Add(new ItemRequest(0, 0, itemKey.ToArray()));
-
-        // The command's arguments name most such keys, so they do not count as guesses.
-        if (_requests.Count - _answeredRequests > MaxRequestsPerFetch)
-            throw CommandException.NotFetched();
+        AddRequest(new ItemRequest(0, 0, itemKey.ToArray()));
     }
 
     /// <summary>Reports a miss of an item within a range of ranks that are all missing.</summary>
@@ -158,26 +168,38 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         }
     }
 
+    /// <summary>Makes the next fetch update the entry and everything that the call has read of it.</summary>
+    public void Refresh()
+    {
+        IsWanted = true;
+        _repeatsAllRequests = true;
+    }
+
     public void WriteRequest(PooledBuffer request, ref string previousKeyspace)
     {
         PartKey.Write(request, keyspace, key, ref previousKeyspace);
         request.WriteByte((byte)((WasWritten ? FetchFlags.Written : 0) | (_wantsValue ? FetchFlags.WantsValue : 0)
             | (_value is not null ? FetchFlags.HasValue : 0) | (_mayNeedContents || view.HasFewKeys ? 0 : FetchFlags.OnlyRequested)
-            | (IgnoresExpiry ? FetchFlags.IgnoresExpiry : 0) | (view.Group is null ? 0 : FetchFlags.ForGroup)));
+            | (IgnoresExpiry ? FetchFlags.IgnoresExpiry : 0) | (view.Group is null ? 0 : FetchFlags.ForGroup)
+            | (_pageBytes == 0 ? 0 : FetchFlags.WantsRanges)));
         request.WriteUInt64(Version);
-        request.WriteVarInt(_answeredRequests);
-        request.WriteVarInt(_sentRequests = _requests.Count);
-        foreach (ItemRequest item in _requests)
-            item.Write(request);
+        _sentRequests = _requests.Count;
+        _omittedRequests = _repeatsAllRequests ? 0 : Math.Max(0, _answeredRequests - MaxRepeatedRequests);
+        request.WriteVarInt(_answeredRequests - _omittedRequests);
+        request.WriteVarInt(_sentRequests - _omittedRequests);
+        for (int index = _omittedRequests; index < _sentRequests; index++)
+            _requests[index].Write(request);
     }
 
     /// <param name="reader">Is at the entry's reply.</param>
     /// <param name="reply">The bytes of the reader, which the entry keeps.</param>
     public void Accept(ref SpanReader reader, byte[] reply)
     {
-        (IsWanted, _answeredRequests) = (false, _sentRequests);
         var state = (FetchedState)reader.ReadByte();
         ulong version = state == FetchedState.Misrouted ? 0 : reader.ReadUInt64();
+        IsWanted = false;
+        _repeatsAllRequests = false;
+        _answeredRequests = version != Version && _omittedRequests > 0 ? 0 : _sentRequests;
         if (version != Version)
             Clear();
         Version = version;
@@ -187,14 +209,19 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         _lastFieldExpiry = Type == ExpiringHashLayout.Type ? reader.ReadVarLong() : 0;
         if (state == FetchedState.Collection)
         {
+            if (_pageBytes != 0)
+                ResetRequests(pageBytes: 0);
             (long count, bool isTree) = (reader.ReadVarLong(), reader.ReadByte() != 0);
             (Items ??= new RemoteItems(this, count, isTree)).Accept(ref reader, reply);
             return;
         }
 
         NeedsWholeValue = reader.ReadByte() != 0;
+        _lacksRanges = _pageBytes != 0 && state == FetchedState.String;
         if (state == FetchedState.StringWithValue && reader.ReadBytes().Length is var length)
             _value = reply.AsMemory(reader.Position - length, length);
+        else if (state == FetchedState.StringWithRanges && reader.ReadVarInt() is var wholeLength)
+            (_ranges ??= new RemoteString(wholeLength)).Accept(ref reader, reply);
     }
 
     /// <summary>Takes a string from a copy on this silo, in place of a fetch. It may be stale, which validation detects.</summary>
@@ -212,6 +239,14 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         view.CountLocalBytes(value.Length);
     }
 
+    /// <summary>Takes the absence of the key from a copy on this silo, in place of a fetch.</summary>
+    public void AcceptLocalAbsence(object state)
+    {
+        _isLocal = true;
+        LocalAbsence = state;
+        Version = UnissuedVersion;
+    }
+
     /// <summary>Forgets a state that came from a copy on this silo. If the call has depended on it, that is a miss.</summary>
     public void DropLocal()
     {
@@ -225,6 +260,14 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
 
     private static bool HasPassed(long expiry, long clockMs) => expiry != 0 && expiry <= clockMs;
 
+    /// <summary>The command's arguments name most keys of items and ranges of strings, so they do not count as guesses.</summary>
+    private void AddRequest(ItemRequest request)
+    {
+        _requests.Add(request);
+        if (_requests.Count - _sentRequests > MaxRequestsPerFetch)
+            throw CommandException.NotFetched();
+    }
+
     private void Clear()
     {
         Version = 0;
@@ -233,6 +276,8 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         StoredBytes = 0;
         Items = null;
         _value = null;
+        _ranges = null;
         _isLocal = false;
+        LocalAbsence = null;
     }
 }

@@ -1,3 +1,5 @@
+using Grid.Tests.Simulation.Port;
+
 namespace Grid.Tests.Simulation;
 
 /// <content>The profiles in which clients cache keys under leases.</content>
@@ -6,6 +8,12 @@ internal static partial class FaultProfile
     /// <summary>Clients cache under leases. They pause, are cut off and drift, in addition to the random faults of the plan.</summary>
     public const string LeasedCaches = "LeasedCaches";
 
+    /// <summary>The same clients also use <c>HybridCache</c>.</summary>
+    public const string HybridCaches = "HybridCaches";
+
+    /// <summary>The Redis ports cache their database under leases.</summary>
+    public const string RedisHolders = "RedisHolders";
+
     /// <summary>The profiles that also run with holders, under the name that <see cref="WithHolders(string)"/> returns.</summary>
     public static IEnumerable<string> ForHolders =>
         [Placements, Losses, Power, Quiet, Pauses, Callers, Transactions, TransactionFailovers, PersistedTransactions, ReplicaReads];
@@ -13,10 +21,13 @@ internal static partial class FaultProfile
     private static (string[] Names, Func<SimPlan, SimPlan> Change)[] LeasedCacheProfiles =>
     [
         ([LeasedCaches], WithHolders),
+        ([RedisHolders, "PortHitsPastOwnWrite"], WithPortHolders),
+        ([HybridCaches], plan => HybridWorkload.AddTo(WithHolders(Failovers(plan)))),
+        (["IgnoresEntryVersion", "IgnoresTagMarks", "SharesEarlierLoad"], plan => HybridWorkload.AddTo(HolderFaults(plan))),
         ([
             "CommitsPastHolders", "MarksNoKey", "CachesPastLease", "CountsLeaseFromResponse", "SkipsInvalidations", "IgnoresClear",
             "AcknowledgesAll", "WaitsForNoLease", "KeepsEntriesOfOldSession", "ReturnsLeaseWithEntries", "CachesExpiredEntry",
-            "FillsRemovedPlaceholder",
+            "FillsRemovedPlaceholder", "ClearsWrongKeyspace",
         ], HolderFaults),
         (["CachesUnmarkedKey"], plan => HolderFaults(plan) with { Primary = HolderFaults(plan).Primary with { CacheWriteIntervalMs = 300 } }),
         (["AcceptsOlderRequest"], plan => HolderFaults(plan) with
@@ -52,7 +63,8 @@ internal static partial class FaultProfile
             CallDelayUsMax = 3000,
             HolderFaultMs = 0,
         }),
-        (["HitsPastOwnWrite", "SettlesPendingKeys"], plan => HolderFaults(plan) with { OwnKeys = 1, Readers = 0, HolderFaultMs = 0 }),
+        (["HitsPastOwnWrite", "HitsWithoutOrder", "SettlesPendingKeys"],
+            plan => HolderFaults(plan) with { OwnKeys = 1, Readers = 0, HolderFaultMs = 0 }),
     ];
 
     /// <summary>Returns the name of a profile with holders.</summary>
@@ -68,11 +80,25 @@ internal static partial class FaultProfile
         HolderFaultMs = 1500,
         Primary = plan.Primary with
         {
-            LeasedCaches = new HashSet<string>(["ks0", "ks1", "new0", ListHistory.Keyspace, .. Enumerable.Range(1, 6).Select(OwnKeyspace)]),
+            LeasedCaches = new HashSet<string>(
+                ["ks0", "ks1", "new0", ListHistory.Keyspace, HybridWorkload.Keyspace, .. Enumerable.Range(1, 6).Select(OwnKeyspace)]),
             CacheWriteIntervalMs = plan.Keys % 4 == 0 ? 100 : 0,
             CacheBarMs = 100,
         },
     };
+
+    /// <summary>Only the ports have reads to cache, so the other clients stay few and slow.</summary>
+    private static SimPlan WithPortHolders(SimPlan plan)
+    {
+        SimPlan ports = PortWorkload.AddTo(AcrossShards(Failovers(plan)));
+        HashSet<string> leased = [SimPort.Keyspace];
+        return ports with
+        {
+            NemesisMs = 1200,
+            HandOverMs = 1500,
+            Primary = ports.Primary with { LeasedCaches = leased, CacheWriteIntervalMs = 0, CacheBarMs = 100 },
+        };
+    }
 
     /// <summary>Turns the setting off and on at one silo after another.</summary>
     private static void ToggleSetting(World world) => world.After(world.Faults.Between(200, 1200) * 1000L, null, () =>

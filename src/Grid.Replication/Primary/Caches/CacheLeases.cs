@@ -284,7 +284,10 @@ internal sealed class CacheLeases(PrimaryTerm term, IEntropy entropy)
         }
 
         long unixMs = now.UnixMs - (now.MonotonicMs - receivedAt.MonotonicMs);
-        CacheLeaseGrant grant = new(holder.Session, Keyspaces.Seed, durationMs, unixMs, BarredMs: 0, holder.Sequence, holder.OwedSlots);
+        CacheLeaseGrant grant = new(holder.Session, Keyspaces.Seed, durationMs, unixMs, BarredMs: 0, holder.Sequence, holder.OwedSlots)
+        {
+            Cleared = holder.OwedClears,
+        };
         term.Output.Reply(holder.Request.Token, holder.Request.ReplyWith(grant, term.Epoch, Keyspaces));
     }
 

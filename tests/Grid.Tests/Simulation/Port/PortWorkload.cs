@@ -14,23 +14,26 @@ internal sealed class PortWorkload : IWorkload
     private readonly PortJobs _jobs;
     private readonly PortFlags _flags;
     private readonly PortChains _chains;
+    private readonly PortCounts _counts;
     private readonly List<SimPort> _ports = [];
     private readonly List<PortConnection> _connections = [];
 
-    private PortWorkload(World world, bool hasChains)
+    private PortWorkload(World world, bool hasChains, bool hasWalks)
     {
         _world = world;
         _random = world.RandomOf("Redis clients");
-        _lists = new PortLists(world, _random);
+        _lists = new PortLists(world, _random, hasWalks);
         _jobs = new PortJobs(world, _random);
         _flags = new PortFlags(world, _random, Connect);
         _chains = new PortChains(world, _random, Connect);
+        _counts = new PortCounts(world, _random);
         Action<PortConnection>[] clients = hasChains ? [_chains.Write, _chains.Write, _chains.Write] :
         [
             _lists.Start, _lists.Start, _lists.Start, _lists.Start, _jobs.Produce, _jobs.Produce,
             _jobs.Consume, _jobs.Consume, _jobs.Consume, _jobs.Consume, _flags.Publish,
         ];
-        foreach (Action<PortConnection> start in clients)
+        int counters = world.Plan.Primary.LeasedCaches is null ? 0 : 6;
+        foreach (Action<PortConnection> start in clients.Concat(Enumerable.Repeat(_counts.Start, counters)))
             Think(start, connection: null);
         ResetDeadConnections();
     }
@@ -40,7 +43,7 @@ internal sealed class PortWorkload : IWorkload
         connection.Unanswered == 0 || (connection.IsOpen && _jobs.IsBlockedWithoutTimeout(connection)));
 
     /// <summary>Adds the ports to a plan with several shards, and slows its other clients.</summary>
-    public static SimPlan AddTo(SimPlan plan, bool hasChains = false) => plan with
+    public static SimPlan AddTo(SimPlan plan, bool hasChains = false, bool hasWalks = false) => plan with
     {
         Silos = 4,
         Clients = 1,
@@ -49,7 +52,7 @@ internal sealed class PortWorkload : IWorkload
         NemesisMs = 600,
         HandOverMs = 700,
         Primary = plan.Primary with { Replicas = 2 },
-        Script = world => world.Workload = new PortWorkload(world, hasChains),
+        Script = world => world.Workload = new PortWorkload(world, hasChains, hasWalks),
     };
 
     /// <summary>Checks the replies and the final state. A loss spreads to other shards, and voids them.</summary>
@@ -61,6 +64,7 @@ internal sealed class PortWorkload : IWorkload
         _jobs.Check(_ports);
         _flags.Check();
         _chains.Check();
+        _counts.Check();
         _world.Count("PortChecked");
     }
 
