@@ -6,7 +6,7 @@ namespace Grid.Client.Feeds;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ChangeFeeds
 {
-    /// <summary>A change to one reader repeats the prefixes of all readers of its feed, and a shard accepts 1,024 polls in a batch.</summary>
+    /// <summary>A change repeats the prefixes of all readers of its feed, and a shard accepts 1,024 polls in a batch.</summary>
     private const int ReadersPerFeed = 256;
 
     private readonly Lock _lock = new();
