@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
 using Grid.Client.Keyspaces;
+using Grid.Client.Operations;
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 
 namespace Grid.Client.Commands;
 
@@ -10,9 +12,27 @@ internal static class HeaderCommands
 {
     private static readonly ReplyParser<GridEntry<byte[]>> Header = new(ReadHeader);
 
+    /// <summary>The state is the header's length.</summary>
+    private static readonly ResultReader<GridEntry<byte[]>> CachedHeader = static (operation, in result) =>
+    {
+        ReadOnlySpan<byte> header = result.Value[..Math.Min(result.Value.Length, (int)operation.State!)];
+        return result.Status == OperationStatus.Ok
+            ? new(true, header.ToArray(), result.Version, Readers.ExpiresAt(result.ExpiryUnixMs))
+            : default;
+    };
+
     /// <summary>Returns an entry with at most the first <paramref name="length"/> bytes of its value.</summary>
+    /// <remarks>Like a get, it uses a cached entry if the read mode or a lease allows that. It never fills a cache.</remarks>
     public static ValueTask<GridEntry<byte[]>> GetHeaderAsync(this ClusterChannel channel, byte[] key, int length, CancellationToken token)
     {
+        token.ThrowIfCancellationRequested();
+        Checks.Key(key);
+        KeyspaceCalls calls = channel.Calls;
+        CallSettings settings = calls.Settings(default);
+        int stalenessMs = calls.StalenessOf(settings);
+        if (calls.TryReadLocally(OperationKind.Get, key, settings, stalenessMs, CachedHeader, length, out GridEntry<byte[]> cached))
+            return new(cached);
+
         CommandBuilder batch = CommandBuilder.Start("GRID.BATCH"u8).Add("ATOMIC"u8).Add(0);
         Append(batch, channel, CommandBuilder.Start("GETRANGE"u8).Add(key).Add(0).Add(length - 1));
         Append(batch, channel, CommandBuilder.Start("GRID.VERSION"u8).Add(key));
