@@ -33,7 +33,7 @@ public sealed class WorkerTests : QueueTest
 
         async Task<long> CountLookupsAsync()
         {
-            IKeyspace keyspace = Store.GetKeyspace(Queue.Keyspace);
+            IKeyspace keyspace = Store.GetKeyspace(Queue.KeyspaceName);
             KeyspaceCounts before = await keyspace.GetStatisticsAsync(cancellationToken: Token);
             for (int i = 0; i < 30; i++)
             {

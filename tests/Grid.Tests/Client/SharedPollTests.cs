@@ -86,6 +86,8 @@ public sealed class SharedPollTests : IAsyncDisposable
         Watch[] watches = [Start("a", beforePatches), Start("b", beforePatches)];
         Assert.Equal("Missed", await watches[0].NextAsync());
         Assert.Equal("a", await watches[0].NextAsync());
+        _shard.Do(Op.Set("b"));
+        Assert.Equal("b", await watches[1].NextAsync());
         await _shard.WaitUntilHoldingAsync(polls: 1);
 
         // The primary forgets the single prefixes, so only the list can tell it to log whole values.
