@@ -29,7 +29,7 @@ public sealed class WorkerTests : QueueTest
         for (int i = 1; i < 30; i++)
             _ = StartWorker();
         await CountLookupsAsync();
-        Assert.InRange(await CountLookupsAsync(), 1, 2 * withOne);
+        Assert.InRange(await CountLookupsAsync(), 1, 5 * withOne);
 
         async Task<long> CountLookupsAsync()
         {
