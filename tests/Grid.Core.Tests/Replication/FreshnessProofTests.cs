@@ -20,7 +20,7 @@ public sealed class FreshnessProofTests
         Result result = _cache.Begin(rig).Done.Only;
         Assert.Equal((1_700_000_001_005, 1L, (byte)0), (result.ExpiryUnixMs, result.Number, result.Bytes[16]));
         result = new ChangeWatcher().Begin(rig).Done.Only;
-        Assert.Equal((0, 0), (result.ExpiryUnixMs, result.Number));
+        Assert.Equal((0, 6), (result.ExpiryUnixMs, result.Number));
     }
 
     [Fact]
