@@ -21,9 +21,14 @@ public sealed class PairTests
         await using GridCluster cluster = await StartAsync();
         (long calls, long items) = Carried(cluster);
         long streamed = cluster.Silos.Sum(silo => StreamedItems(cluster, silo));
-        await WriteAsync(cluster, "shared");
-        (calls, items) = (Carried(cluster).Calls - calls, Carried(cluster).Items - items);
-        Assert.True(calls > 0 && items > calls, $"{items} items went in {calls} calls.");
+
+        // On a busy machine, the writes of one round may never overlap.
+        await Until.AnswersAsync("a call carries several items", async () =>
+        {
+            await WriteAsync(cluster, "shared");
+            (long laterCalls, long laterItems) = Carried(cluster);
+            return laterCalls > calls && laterItems - items > laterCalls - calls;
+        });
         await Until.TrueAsync("calls go on connections of their own", () => Direct(cluster) > 0);
         Assert.True(streamed >= Shards, $"The syncs sent {streamed} items on the command streams.");
         Assert.InRange(cluster.Silos.Sum(silo => StreamedItems(cluster, silo)), 0, streamed);

@@ -1,3 +1,4 @@
+using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
 using Grid.Silo.Contracts;
@@ -42,7 +43,7 @@ public sealed class RespAffinityTests
         await waiting.SendAsync("BLPOP a b c d 0");
 
         long rounds = 0;
-        await Until.AnswersAsync("the busy silo has all primaries", async () =>
+        await Until.AnswersAsync("the busy silo attracts and has all primaries", async () =>
         {
             rounds++;
             await Task.WhenAll(Enumerable.Range(0, Keys).Select(async key =>
@@ -51,10 +52,11 @@ public sealed class RespAffinityTests
                 Assert.Equal(rounds, (long)await database.StringGetAsync($"counter{key}"));
                 Assert.Equal(rounds, await incremented);
             }));
-            return (await cluster.StatusAsync()).Shards.All(shard => shard.Primary == busy.SiloAddress.ToParsableString());
+            ClusterStatus status = await cluster.StatusAsync();
+            string name = busy.SiloAddress.ToParsableString();
+            return status.Rebalance?.Affinity == name && status.Shards.All(shard => shard.Primary == name);
         });
 
-        Assert.Equal(busy.SiloAddress.ToParsableString(), (await cluster.StatusAsync()).Rebalance?.Affinity);
         await database.ListLeftPushAsync("c", "element");
         Assert.Contains("element", await waiting.ReadAsync(), StringComparison.Ordinal);
         await cluster.UntilDigestsAreEqualAsync(copies: 3);

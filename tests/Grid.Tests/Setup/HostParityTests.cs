@@ -61,16 +61,16 @@ public sealed class HostParityTests
     [Fact]
     public void An_omitted_key_keeps_the_option_that_the_application_set()
     {
-        using IHost host = BuildApplication([]);
+        using IHost host = BuildApplication([], lanes: 2);
 
         Assert.Equal(2, Get<GridProcessOptions>(host).Lanes);
     }
 
-    private static IHost BuildApplication(Dictionary<string, string?> settings)
+    private static IHost BuildApplication(Dictionary<string, string?> settings, int lanes = 0)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddInMemoryCollection(settings);
-        builder.Services.Configure<GridProcessOptions>(static process => process.Lanes = 2);
+        builder.Services.Configure<GridProcessOptions>(process => process.Lanes = lanes);
         builder.AddGrid();
         return builder.Build();
     }
