@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
@@ -62,20 +63,28 @@ internal sealed class ApiClient : IDisposable
     }
 
     /// <summary>Returns the objects of a collection, and then every change to them.</summary>
+    /// <remarks>The API server ends a watch that falls behind, so this resumes it, as a kubelet does.</remarks>
     public async IAsyncEnumerable<(bool IsDeleted, T Resource)> WatchAsync<T>(
         string collection, [EnumeratorCancellation] CancellationToken stop)
     {
-        using StreamReader events = new(await _http.GetStreamAsync($"{collection}?watch=true&resourceVersion=0&timeoutSeconds=86400", stop));
-        while (await events.ReadLineAsync(stop) is { } line)
+        long version = 0;
+        while (true)
         {
-            using JsonDocument change = JsonDocument.Parse(line);
-            string? type = change.RootElement.GetProperty("type").GetString();
-            if (type == "ERROR")
-                throw new IOException($"The watch of {collection} failed: {line}");
-            yield return (type == "DELETED", KubernetesJson.Deserialize<T>(change.RootElement.GetProperty("object").GetRawText()));
+            string request = $"{collection}?watch=true&resourceVersion={version}&allowWatchBookmarks=true&timeoutSeconds=86400";
+            using StreamReader events = new(await _http.GetStreamAsync(request, stop));
+            while (await events.ReadLineAsync(stop) is { } line)
+            {
+                using JsonDocument change = JsonDocument.Parse(line);
+                string? type = change.RootElement.GetProperty("type").GetString();
+                if (type == "ERROR")
+                    throw new IOException($"The watch of {collection} failed: {line}");
+                JsonElement resource = change.RootElement.GetProperty("object");
+                string latest = resource.GetProperty("metadata").GetProperty("resourceVersion").GetString()!;
+                version = Math.Max(version, long.Parse(latest, CultureInfo.InvariantCulture));
+                if (type != "BOOKMARK")
+                    yield return (type == "DELETED", KubernetesJson.Deserialize<T>(resource.GetRawText()));
+            }
         }
-
-        throw new IOException($"The API server ended the watch of {collection}.");
     }
 
     public void Dispose() => _http.Dispose();
