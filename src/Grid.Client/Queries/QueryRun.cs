@@ -139,7 +139,8 @@ internal sealed class QueryRun : IDisposable
         }
     }
 
-    public async Task<QuerySlice> SliceAsync(int shard, byte[] after, byte[] bound, byte[] cursor, int rows, bool isFirst)
+    /// <summary>Reads one slice of a shard. The bound is evaluated when the request is sent, which can be long after the call.</summary>
+    public async Task<QuerySlice> SliceAsync(int shard, byte[] after, Func<byte[]>? bound, byte[] cursor, int rows, bool isFirst)
     {
         if (isFirst)
             return await Send(FirstSliceVisits).ConfigureAwait(false);
@@ -158,7 +159,7 @@ internal sealed class QueryRun : IDisposable
 
         ValueTask<QuerySlice> Send(int visits)
         {
-            using CommandBuilder command = Command(after, bound, cursor, rows, visits);
+            using CommandBuilder command = Command(after, bound?.Invoke() ?? [], cursor, rows, visits);
             return _calls.ReadShard(_pipelines[shard], command.Written, ReadSlice, _settings, _token);
         }
     }
@@ -195,7 +196,7 @@ internal sealed class QueryRun : IDisposable
     private Task<QuerySlice[]> FirstSlicesAsync(List<int> shards, byte[] after, int rows) =>
         shards.Count == 0 ? Task.FromResult<QuerySlice[]>([])
         : shards.Count == ShardCount ? FirstSlicesOfAllAsync(after, rows)
-        : Task.WhenAll(shards.Select(shard => SliceAsync(shard, after, [], [], rows, isFirst: true)));
+        : Task.WhenAll(shards.Select(shard => SliceAsync(shard, after, bound: null, [], rows, isFirst: true)));
 
     private async Task<QuerySlice[]> FirstSlicesOfAllAsync(byte[] after, int rows)
     {
@@ -236,7 +237,7 @@ internal sealed class QueryRun : IDisposable
             Merge(groups, slice.Rows);
             if (slice.End is SliceEnd.Done or SliceEnd.Empty)
                 return groups;
-            slice = await SliceAsync(shard, [], [], slice.Next, rows: 1, isFirst: false).ConfigureAwait(false);
+            slice = await SliceAsync(shard, [], bound: null, slice.Next, rows: 1, isFirst: false).ConfigureAwait(false);
         }
     }
 }

@@ -28,11 +28,14 @@ internal sealed class RowMerger(QueryRun run, long? limit)
         FirstRows first = await run.StartAsync(shards, after, firstRows, LikelyShare).ConfigureAwait(false);
         foreach ((SiloQuery request, SiloResult result) in first.Silos)
             Add(new SiloRows(request, result));
+        RowCutoff? cutoff = null;
         foreach ((int shard, QuerySlice slice) in first.Slices)
         {
             if (slice is { End: SliceEnd.Done or SliceEnd.Empty, Rows.Count: 0 })
                 continue;
-            ShardRows source = new(run, shard, pageRows, prefetches: limit is null);
+            if (missing <= MaxBufferedRows)
+                cutoff ??= new RowCutoff((int)missing);
+            ShardRows source = new(run, shard, pageRows, prefetches: limit is null, cutoff);
             source.Begin(after, slice, firstRows);
             Add(source);
         }

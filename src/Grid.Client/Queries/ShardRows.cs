@@ -11,10 +11,13 @@ namespace Grid.Client.Queries;
 /// <param name="shard">The shard.</param>
 /// <param name="maxPageRows">The size of a full page. Pages from a source that is in the query's order start smaller, and grow.</param>
 /// <param name="prefetches">Whether to request each page before it is needed.</param>
-internal sealed class ShardRows(QueryRun run, int shard, int maxPageRows, bool prefetches) : IRowSource
+/// <param name="cutoff">The cutoff that the query's shards share, or null if it needs too many rows for one.</param>
+internal sealed class ShardRows(QueryRun run, int shard, int maxPageRows, bool prefetches, RowCutoff? cutoff) : IRowSource
 {
     private const int PageGrowth = 4;
 
+    /// <summary>Null after the first unsorted page, because a later one would report some rows again.</summary>
+    private RowCutoff? _cutoff = cutoff;
     private Task<Page>? _next;
     private Page _page;
     private int _index;
@@ -64,23 +67,28 @@ internal sealed class ShardRows(QueryRun run, int shard, int maxPageRows, bool p
 
     private Task<Page> Start(byte[] after, QuerySlice? first) => ReadPageAsync(after, first).Observed();
 
-    /// <summary>Returns the next rows. The page is empty only if it is the last.</summary>
+    /// <summary>Returns the next rows. The page is empty only if it is the last, or ends at the cutoff.</summary>
     private async Task<Page> ReadPageAsync(byte[] after, QuerySlice? first)
     {
         List<QueryRow> rows = [];
-        (byte[] cursor, byte[] bound) = ([], []);
+        byte[] cursor = [];
+        byte[]? bound = null;
         if (first is null)
             _pageRows = (int)Math.Min((long)_pageRows * PageGrowth, maxPageRows);
         for (; ; first = null)
         {
-            QuerySlice slice = first ?? await run.SliceAsync(shard, after, bound, cursor, _pageRows, isFirst: false).ConfigureAwait(false);
+            // Only an unsorted source has a cursor. A sorted one would move past the rows that it skips for a bound.
+            Func<byte[]>? nextBound = cursor.Length > 0 ? ApplyCutoff : null;
+            QuerySlice slice = first
+                ?? await run.SliceAsync(shard, after, nextBound, cursor, _pageRows, isFirst: false).ConfigureAwait(false);
             if (slice.End != SliceEnd.Position && _pageRows < maxPageRows)
             {
                 // An unsorted source is read once for each page, so it needs full pages. This slice may have dropped some of their rows.
                 bool mayLackRows = slice.Rows.Count >= _pageRows;
+                bool isFirst = first is not null;
                 _pageRows = maxPageRows;
                 if (mayLackRows)
-                    slice = await run.SliceAsync(shard, after, [], [], _pageRows, isFirst: first is not null).ConfigureAwait(false);
+                    slice = await run.SliceAsync(shard, after, bound: null, [], _pageRows, isFirst).ConfigureAwait(false);
             }
 
             rows.AddRange(slice.Rows);
@@ -92,16 +100,37 @@ internal sealed class ShardRows(QueryRun run, int shard, int maxPageRows, bool p
                     after = slice.Next;
                     break;
                 case SliceEnd.Restart:
-                    (rows, cursor, bound) = ([], [], []);
+                    (rows, cursor, bound) = ([], [], null);
                     break;
                 case SliceEnd.Cursor:
+                    _cutoff?.Add(slice.Rows);
                     cursor = slice.Next;
-                    bound = rows.Count >= 2 * _pageRows ? KeepFirst(rows)! : bound;
+                    bound = rows.Count >= 2 * _pageRows ? Lower(bound, KeepFirst(rows)!) : bound;
                     break;
                 default:
-                    return new Page(rows, KeepFirst(rows));
+                    _cutoff?.Add(slice.Rows);
+                    _cutoff = null;
+                    return EndPage(rows, bound);
             }
         }
+
+        byte[] ApplyCutoff()
+        {
+            if (_cutoff?.Position is { } position && ByteOrder.Instance.Compare(position, after) > 0)
+                bound = Lower(bound, position);
+            return bound ?? [];
+        }
+    }
+
+    private static byte[] Lower(byte[]? bound, byte[] position) =>
+        bound is not null && ByteOrder.Instance.Compare(bound, position) < 0 ? bound : position;
+
+    /// <summary>Makes a page from the rows of an unsorted source, which are complete only up to the last bound that was sent.</summary>
+    private Page EndPage(List<QueryRow> rows, byte[]? bound)
+    {
+        if (bound is not null)
+            rows.RemoveAll(row => ByteOrder.Instance.Compare(row.Position, bound) > 0);
+        return new Page(rows, KeepFirst(rows) ?? bound);
     }
 
     /// <summary>Sorts rows and keeps one page of them. Returns the last position if the page is full, and otherwise null.</summary>
