@@ -37,6 +37,9 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
     /// <summary>Exists while the queue is paused.</summary>
     public GridHash<string, string> Paused { get; } = keyspace.GetHash<string, string>($"{{{name}}}:paused");
 
+    /// <summary>Exists for a moment after a worker has begun to check the leases.</summary>
+    private GridHash<string, string> Checked { get; } = keyspace.GetHash<string, string>($"{{{name}}}:checked");
+
     /// <summary>Lets one idle worker of this object at a time wait for a job, so that a job does not wake all of them.</summary>
     public SemaphoreSlim WatchTurn { get; } = new(1);
 
@@ -165,6 +168,18 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
         throw new GridConflictException(
             $"Dead letter {id} of queue '{name}' was not changed, because other callers kept changing the queue's dead letters. " +
             "Retry with fewer concurrent calls.");
+    }
+
+    /// <summary>Returns whether the caller should check the leases. No other caller then gets true during the period.</summary>
+    public async Task<bool> TryBeginLeaseCheckAsync(TimeSpan period, CancellationToken token)
+    {
+        // The removal comes first, so that a full queue recovers its jobs.
+        GridBatch batch = new();
+        batch.RequireAbsent(Checked);
+        batch.Add(Checked, static marker => marker.DeleteAsync());
+        batch.Add(Checked, static marker => marker.SetAsync("checked", ""));
+        batch.Add(Checked, marker => marker.ExpireAsync(period));
+        return (await batch.ExecuteAsync(default, token).ConfigureAwait(false)).Applied;
     }
 
     public async Task PauseAsync(CancellationToken token)

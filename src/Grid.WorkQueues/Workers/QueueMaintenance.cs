@@ -11,6 +11,12 @@ internal sealed class QueueMaintenance(WorkerContext context) : IDisposable
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
 
+    /// <summary>
+    /// The minimum time between the checks of any workers, because each reads all leases. It is shorter than the
+    /// <see cref="PollInterval"/>, so that a worker's own check does not suppress the one at its next poll.
+    /// </summary>
+    private static readonly TimeSpan LeaseCheckSpacing = PollInterval / 2;
+
     private readonly WakeSignal _wake = new(context.Time);
     private long? _reportedAt;
 
@@ -30,8 +36,11 @@ internal sealed class QueueMaintenance(WorkerContext context) : IDisposable
                 long start = context.Time.GetTimestamp();
                 if (recoveredAt is null || context.Time.GetElapsedTime(recoveredAt.Value) >= context.RenewalInterval)
                 {
+                    // A new worker always checks, because it often replaces a lost one.
+                    bool isNew = recoveredAt is null;
                     recoveredAt = start;
-                    await RecoverAsync(stopping).ConfigureAwait(false);
+                    if (isNew || await Store.TryBeginLeaseCheckAsync(LeaseCheckSpacing, stopping).ConfigureAwait(false))
+                        await RecoverAsync(stopping).ConfigureAwait(false);
                 }
 
                 TimeSpan untilDue = (await Store.PromoteAsync(stopping).ConfigureAwait(false) - now) ?? PollInterval;
