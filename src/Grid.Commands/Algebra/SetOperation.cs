@@ -23,6 +23,11 @@ internal enum Aggregate
 /// <summary>Computes a union, an intersection or a difference. The members of a result are in ascending order.</summary>
 internal sealed class SetOperation(CommandContext context, Operand[] operands, Aggregate aggregate = Aggregate.Sum)
 {
+    /// <summary>The number of members beyond its limit that a count looks up after its first miss.</summary>
+    private const int MinGuessedMembers = 128;
+
+    private long Misses => context.Transaction.Remote?.Misses ?? 0;
+
     public MemberList Evaluate(SetOperator kind)
     {
         MemberList result = new(context);
@@ -70,12 +75,20 @@ internal sealed class SetOperation(CommandContext context, Operand[] operands, A
     }
 
     /// <summary>Looks up the members of the smallest operand in the others.</summary>
+    /// <remarks>
+    /// A guess never matches, so a void evaluation would not reach the limit, and would fetch every member. It therefore ends at about four
+    /// times the rank of its first miss.
+    /// </remarks>
     private long Intersect(MemberList? result, long limit)
     {
         Operand[] sources = [.. operands.OrderBy(static operand => operand.Count)];
         long count = 0;
-        for (long rank = 0; rank < sources[0].Count && count < limit; rank++)
+        long end = sources[0].Count;
+        long earlierMisses = Misses;
+        for (long rank = 0; rank < end && count < limit; rank++)
         {
+            if (limit < end && Misses != earlierMisses)
+                end = Math.Min(end, (4 * rank) + limit + MinGuessedMembers);
             context.Transaction.Spend(1);
             ScoredMember candidate = sources[0].At(rank);
             (double score, int matched) = (candidate.Score, 1);
