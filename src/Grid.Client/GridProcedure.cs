@@ -33,6 +33,9 @@ public abstract class GridProcedure
 
     /// <summary>Runs the procedure on the current thread, and appends its serialized result.</summary>
     internal abstract void Run(ProcedureContext context, ReadOnlySpan<byte> argument, PooledBuffer result);
+
+    /// <summary>Returns the keys that the procedure's reference declares for an argument. It runs the application's code.</summary>
+    internal abstract GridKey[] DeclaredKeys(ProcedureContext context, ReadOnlySpan<byte> argument);
 }
 
 /// <summary>Code that runs on the primary of a shard, where it reads and writes any keys in one atomic step.</summary>
@@ -50,6 +53,8 @@ public abstract class GridProcedure
 /// <typeparam name="TResult">The type of the result.</typeparam>
 public abstract class GridProcedure<TArgument, TResult> : GridProcedure
 {
+    private readonly GridProcedureReference<TArgument, TResult>? _reference;
+
     /// <summary>Initializes a new instance of the <see cref="GridProcedure{TArgument, TResult}"/> class.</summary>
     /// <param name="name">The name by which clients call the procedure, from 1 to 128 characters.</param>
     protected GridProcedure(string name)
@@ -63,6 +68,7 @@ public abstract class GridProcedure<TArgument, TResult> : GridProcedure
     protected GridProcedure(GridProcedureReference<TArgument, TResult> reference)
         : base((reference ?? throw new ArgumentNullException(nameof(reference))).FullName)
     {
+        _reference = reference;
     }
 
     /// <summary>Runs one call.</summary>
@@ -85,6 +91,9 @@ public abstract class GridProcedure<TArgument, TResult> : GridProcedure
             throw new InvalidOperationException("It awaited a task that was not complete. A procedure can await only its context and collections.");
         context.Channel.FormOf<TResult>().Write(run.GetAwaiter().GetResult(), result);
     }
+
+    internal sealed override GridKey[] DeclaredKeys(ProcedureContext context, ReadOnlySpan<byte> argument) =>
+        _reference?.KeysOf(ReadArgument(context.Channel.FormOf<TArgument>(), argument)) ?? [];
 
     private static TArgument ReadArgument(Form<TArgument> form, ReadOnlySpan<byte> argument)
     {

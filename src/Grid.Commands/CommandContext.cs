@@ -37,6 +37,9 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
 
     public Transaction Transaction => transaction;
 
+    /// <summary>Whether the evaluation has missed something that the call's first fetch did not include.</summary>
+    public bool NeedsSecondFetch => transaction.Remote is { IsComplete: false, RoundsOfAttempt: 1 };
+
     public EstimateCache Estimates => field ??= new EstimateCache();
 
     /// <summary>The keyspace of the current command.</summary>
@@ -254,6 +257,9 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             transaction.Prefetch(Keyspace, keys[i]);
         return transaction.IsVoid;
     }
+
+    /// <summary>Makes the next fetch include a key of the current keyspace.</summary>
+    public void Prefetch(ReadOnlySpan<byte> key) => transaction.Prefetch(Keyspace, key);
 
     /// <summary>Ends a void evaluation. A handler calls this before it gives a reply to code that must not see a guess.</summary>
     /// <exception cref="CommandException">The call must run again after a fetch.</exception>

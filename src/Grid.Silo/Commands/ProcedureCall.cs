@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Client.TypeChanges;
 using Grid.Commands;
@@ -43,6 +44,26 @@ internal sealed class ProcedureCall(CommandContext context, GridOptions options,
         }
 
         throw CommandErrors.Of(CommandContext.Describe(_fatal.SourceException), keyspace);
+    }
+
+    /// <summary>Fetches the declared keys together if one fetch was not enough, because each miss runs the procedure again.</summary>
+    public void PrefetchDeclaredKeys(GridProcedure procedure, ProcedureContext procedureContext, ReadOnlySpan<byte> argument)
+    {
+        if (!context.NeedsSecondFetch)
+            return;
+        GridKey[] keys;
+        try
+        {
+            keys = procedure.DeclaredKeys(procedureContext, argument);
+        }
+        catch (Exception)
+        {
+            // The reference may depend on something that only the caller has. The call then finds its keys one by one.
+            return;
+        }
+
+        foreach (GridKey key in keys.AsSpan(0, Math.Min(keys.Length, options.MaxProcedureOperations)))
+            context.Prefetch(key.Span);
     }
 
     /// <summary>Ends the call, and throws the error that it cannot recover from, if there was one.</summary>

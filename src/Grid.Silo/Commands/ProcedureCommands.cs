@@ -119,6 +119,7 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
             thrown = failure;
         }
 
+        call.PrefetchDeclaredKeys(procedure, context, argument);
         call.End();
         if (thrown is null)
             return;
