@@ -1,0 +1,54 @@
+using Grid.Caching;
+using Grid.Client;
+using Grid.Testing;
+using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Grid.Cluster.Tests.Growth;
+
+/// <summary>An in-process grid whose clock only a row advances, with the data that several rows need.</summary>
+internal sealed class GrowthRig : IAsyncDisposable
+{
+    private readonly ServiceProvider _services;
+
+    public GrowthRig() => _services = new ServiceCollection()
+        .AddSingleton<TimeProvider>(Time)
+        .Configure<GridClientOptions>(static client => client.Timeout = Until.Limit)
+        .AddGridDistributedCache()
+        .AddInProcessGrid(static options => options.ShardCount = 8)
+        .BuildServiceProvider();
+
+    public FakeTimeProvider Time { get; } = new();
+
+    public InProcessGrid Grid => (InProcessGrid)_services.GetRequiredService<IGrid>();
+
+    public IDistributedCache Cache => _services.GetRequiredService<IDistributedCache>();
+
+    public IKeyspace Keys => Grid.GetKeyspace("keys");
+
+    public IKeyspace<string, long> Numbers => Grid.GetKeyspace<string, long>("keys");
+
+    public static string[] Names(int count) => [.. Enumerable.Range(0, count).Select(static i => $"key{i}")];
+
+    public static KeyValuePair<string, long>[] Pairs(int count) => [.. Names(count).Select(static name => KeyValuePair.Create(name, 1L))];
+
+    public async Task<string[]> FillAsync(int count)
+    {
+        await Numbers.SetManyAsync(Pairs(count));
+        return Names(count);
+    }
+
+    /// <summary>Stores ten purchases for each customer.</summary>
+    public async Task<IKeyspace<int, Purchase>> FillPurchasesAsync(int count)
+    {
+        IKeyspace<int, Purchase> purchases = Grid.GetKeyspace<int, Purchase>("purchases");
+        string note = new('n', 300);
+        await purchases.SetManyAsync([.. Enumerable.Range(0, count).Select(i => KeyValuePair.Create(i, new Purchase(i / 10, i, note)))]);
+        return purchases;
+    }
+
+    public ValueTask DisposeAsync() => _services.DisposeAsync();
+
+    public sealed record Purchase(int Customer, int Total, string Note);
+}
