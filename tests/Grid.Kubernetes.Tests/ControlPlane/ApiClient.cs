@@ -70,7 +70,7 @@ internal sealed class ApiClient : IDisposable
         long version = 0;
         while (true)
         {
-            string request = $"{collection}?watch=true&resourceVersion={version}&allowWatchBookmarks=true&timeoutSeconds=86400";
+            string request = $"{collection}?watch=true&resourceVersion={version}&timeoutSeconds=86400";
             using StreamReader events = new(await _http.GetStreamAsync(request, stop));
             while (await events.ReadLineAsync(stop) is { } line)
             {
@@ -81,8 +81,7 @@ internal sealed class ApiClient : IDisposable
                 JsonElement resource = change.RootElement.GetProperty("object");
                 string latest = resource.GetProperty("metadata").GetProperty("resourceVersion").GetString()!;
                 version = Math.Max(version, long.Parse(latest, CultureInfo.InvariantCulture));
-                if (type != "BOOKMARK")
-                    yield return (type == "DELETED", KubernetesJson.Deserialize<T>(resource.GetRawText()));
+                yield return (type == "DELETED", KubernetesJson.Deserialize<T>(resource.GetRawText()));
             }
         }
     }
