@@ -1,6 +1,5 @@
 using System.Buffers;
 using Grid.Client;
-using Grid.Client.Commands;
 using Grid.Client.Keyspaces;
 using Grid.Client.Telemetry;
 using Microsoft.Extensions.Caching.Distributed;
@@ -75,44 +74,13 @@ internal sealed partial class GridDistributedCache(
     /// <remarks>
     /// The session middleware calls this for every request. Skipping it while an optional grid is down can only shorten an entry's life.
     /// </remarks>
-    public Task RefreshAsync(string key, CancellationToken token = default)
-    {
-        if (key is not null && Keyspace.OutagesOf(_entries) is { RejectsAll: true })
-            return Task.CompletedTask;
-
-        // Commands would bypass an application's decorator, which may change the keys or the values.
-        return _entries is Keyspace ? RefreshHeaderAsync(key!, token) : ReadAsync(key!, mustExtend: true, token);
-    }
+    public Task RefreshAsync(string key, CancellationToken token = default) =>
+        key is not null && Keyspace.OutagesOf(_entries) is { RejectsAll: true } ? Task.CompletedTask : ReadAsync(key!, mustExtend: true, token);
 
     public void Remove(string key) => RemoveAsync(key).GetAwaiter().GetResult();
 
     public Task RemoveAsync(string key, CancellationToken token = default) =>
         _entries.DeleteAsync(BytesOf(key), cancellationToken: token).AsTask();
-
-    /// <summary>Extends the expiry of an entry if that is due, and transfers only its header.</summary>
-    private async Task RefreshHeaderAsync(string key, CancellationToken token)
-    {
-        byte[] name = BytesOf(key);
-        ClusterChannel channel = ClusterChannel.Of(_entries);
-        GridEntry<byte[]> found = await channel.GetHeaderAsync(name, EntryExpiry.Length, token).ConfigureAwait(false);
-        if (found.Value is not { } header)
-            return;
-        DateTimeOffset now = _time.GetUtcNow();
-        EntryExpiry expiry = EntryExpiry.Read(header);
-        if (!expiry.IsDue(found.ExpiresAt, now))
-            return;
-        if (expiry.Write(header, now) is { } timeToLive)
-        {
-            // The header changes only once, when the window reaches the absolute expiry.
-            byte[] changed = EntryExpiry.Read(header) == expiry ? [] : header;
-            await channel.SetHeaderAsync(name, found.Version, changed, timeToLive, token).ConfigureAwait(false);
-        }
-        else
-        {
-            // The window exceeds the grid's limit, so the entry has the keyspace's time to live, which only a set renews.
-            await ReadAsync(key, mustExtend: true, token).ConfigureAwait(false);
-        }
-    }
 
     /// <summary>Reads an entry including its header, and extends its expiry if that is due.</summary>
     /// <remarks>A read succeeds even while the grid rejects writes, because an unreadable session would sign its user out.</remarks>

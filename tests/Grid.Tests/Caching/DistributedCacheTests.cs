@@ -2,7 +2,6 @@ using System.Buffers;
 using Grid.Caching;
 using Grid.Client;
 using Grid.Tests.Client;
-using Grid.Tests.Client.Near;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
@@ -105,43 +104,6 @@ public sealed class DistributedCacheTests
             await _cache.RefreshAsync("a", TestContext.Current.CancellationToken).ConfigureAwait(false);
             return true;
         }
-    }
-
-    [Theory]
-    [InlineData(0)]
-    [InlineData(WindowMs / 2)]
-    public void A_refresh_neither_reads_nor_writes_the_value(int ageMs)
-    {
-        Set("a", new byte[1000], Slides);
-        _cluster.Run(ageMs);
-        Over(RefreshAsync());
-        Assert.Equal(0, _cluster.Shards.Sum(static shard => shard.ValuesRead));
-        Assert.Equal(1, Writes);
-
-        async Task<bool> RefreshAsync()
-        {
-            await _cache.RefreshAsync("a", TestContext.Current.CancellationToken).ConfigureAwait(false);
-            return true;
-        }
-    }
-
-    [Fact]
-    public void A_refresh_of_a_leased_entry_sends_nothing()
-    {
-        CancellationToken token = TestContext.Current.CancellationToken;
-        LeasedRig rig = new("distributed-cache");
-        GridDistributedCache cache =
-            new(rig.Connect(), Options.Create(new GridDistributedCacheOptions()), NullLogger<GridDistributedCache>.Instance, rig.Time);
-        rig.Run(new ValueTask(cache.SetAsync("a", [1], new() { SlidingExpiration = TimeSpan.FromHours(1) }, token)));
-        for (int i = 0; i < 30; i++)
-        {
-            rig.Wait(100);
-            rig.Run(new ValueTask<byte[]?>(cache.GetAsync("a", token)));
-        }
-
-        int before = rig.Operations;
-        rig.Run(new ValueTask(cache.RefreshAsync("a", token)));
-        Assert.Equal(before, rig.Operations);
     }
 
     [Fact]

@@ -16,7 +16,6 @@ internal static class FakeCommand
     public static List<FakeStep> StepsOf(ReadOnlySpan<byte> command) => Split(command) switch
     {
         ["GRID.CALL", _, _, string argument] when argument.Split(' ') is [string keyspace, string key, string value] => [new(keyspace, key, value)],
-        string[] batch when HeaderReadIn(batch) is { } read => [read],
         ["GRID.BATCH", _, "0", .. string[] steps] => [.. steps.Chunk(2).Select(static step => StepOf(step[0], Split(Encoding.Latin1.GetBytes(step[1]))))],
         _ => [],
     };
@@ -27,8 +26,6 @@ internal static class FakeCommand
 
     public static OperationResult Execute(scoped ReadOnlySpan<byte> command, FakeShard shard)
     {
-        if (HeaderReadIn(Split(command)) is { } read)
-            return new OperationResult { HasValue = true, Value = Encoding.Latin1.GetBytes(shard.ReadHeader(read.Keyspace, read.Key!)) };
         List<string> replies = [.. StepsOf(command).Select(step => Execute(step, shard.OwnerOf?.Invoke(step) ?? shard))];
         string reply = Split(command)[0] == "GRID.CALL" ? "$0\r\n\r\n" : $"*{replies.Count}\r\n{string.Concat(replies)}";
         return new OperationResult { HasValue = true, Value = Encoding.Latin1.GetBytes(reply) };
@@ -45,13 +42,6 @@ internal static class FakeCommand
         });
         return step.Value is not null ? "+OK\r\n" : result.HasValue ? $"${result.Value.Length}\r\n{Encoding.Latin1.GetString(result.Value)}\r\n" : "_\r\n";
     }
-
-    /// <summary>Recognizes the batch of <c>HeaderCommands.GetHeaderAsync</c>.</summary>
-    private static FakeStep? HeaderReadIn(string[] batch) =>
-        batch is ["GRID.BATCH", _, "0", string keyspace, string first, ..]
-        && Split(Encoding.Latin1.GetBytes(first)) is ["GETRANGE", string key, ..]
-            ? new FakeStep(keyspace, key, null)
-            : null;
 
     private static FakeStep StepOf(string keyspace, string[] command) => new(keyspace, command[1], command.ElementAtOrDefault(2));
 

@@ -305,14 +305,6 @@ internal sealed class FakeShard(int number, TimeProvider time)
         }
     }
 
-    /// <summary>Returns the reply with the first 16 bytes, the version and the expiry of an entry that exists.</summary>
-    public string ReadHeader(string keyspace, string key)
-    {
-        (byte[] value, ulong version, long expiry) = _entries[$"{keyspace}/{key}"];
-        Encoding text = Encoding.Latin1;
-        return $"*3\r\n$16\r\n{text.GetString(value, 0, 16)}\r\n$8\r\n{text.GetString(BitConverter.GetBytes(version))}\r\n:{expiry}\r\n";
-    }
-
     private OperationResult Set(in Operation operation, string key, Entry? entry, long now)
     {
         bool holds = operation.Condition switch
