@@ -5,6 +5,7 @@ using Grid.Client.Queries;
 using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
 using Grid.Formats.Queries;
+using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Server.Commands.Doctor;
 using Grid.Server.Commands.Operations;
@@ -55,6 +56,9 @@ public sealed class CapacityTests
         });
         await FillEvenlyAsync(cluster, mebibytes: 17);
 
+        // A copy that the first rebalance moved away stays for a replica timeout. It is empty, but would catch up without an admission.
+        await Until.TrueAsync("each silo has only its share", () =>
+            cluster.Silos.All(silo => cluster.ServicesOf(silo).GetRequiredService<CopyHost>().All.Count == 9));
         await cluster.StopAsync(cluster.Silos[3]);
 
         await ExpectConditionAsync(cluster, "sync.memory", "of the silo's 16 MiB are free");
