@@ -149,13 +149,13 @@ internal static class GrowthRows
 
     private static GrowthRow[] Services =>
     [
-        new("refresh a cache entry", 50_000, Constant, static async (rig, size) =>
+        new("read and extend a cache entry", 50_000, Linear, static async (rig, size) =>
         {
             await rig.Cache.SetAsync("entry", new byte[size], new DistributedCacheEntryOptions { SlidingExpiration = Hour });
             return () =>
             {
                 rig.Time.Advance(Hour / 2);
-                return rig.Cache.RefreshAsync("entry");
+                return rig.Cache.GetAsync("entry");
             };
         }),
         new("publish to subscribers", 20, Linear, static async (rig, size) =>
