@@ -80,8 +80,6 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
         await MeasureIdleRequestsAsync();
         await WithPaymentsAsync(async () =>
         {
-            await WhileWritingAsync(ReplacePodWithoutDnsAsync);
-            await RecoverAsync("DNS is down while a pod is replaced", 3);
             await WhileWritingAsync(() => WithoutApiServerAsync("drop", static () => Task.Delay(FaultTime, Token)));
             await RecoverAsync("The API server is silent", 3);
             await WhileWritingAsync(ThrottleAsync);
@@ -93,6 +91,10 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
                 return Task.Delay(FaultTime, Token);
             });
             await RecoverAsync("A container crashes while the API server refuses connections", 3);
+
+            // This comes last, because a new pod starts a rebalance, and a shard that is being handed over needs the API server.
+            await WhileWritingAsync(ReplacePodWithoutDnsAsync);
+            await RecoverAsync("DNS is down while a pod is replaced", 3);
         });
     }
 
