@@ -1,10 +1,15 @@
 using System.Buffers;
 using Grid.Client;
+using Grid.Client.Commands;
 using Grid.Client.Keyspaces;
+using Grid.Client.Operations;
 using Grid.Client.Telemetry;
+using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using OperationStatus = Grid.Formats.Operations.OperationStatus;
 
 namespace Grid.Caching;
 
@@ -14,14 +19,21 @@ internal sealed partial class GridDistributedCache(
     IGrid grid, IOptions<GridDistributedCacheOptions> settings, ILogger<GridDistributedCache> logger, TimeProvider? time = null)
     : IBufferDistributedCache
 {
+    private static readonly ResultReader<GridEntry<StoredEntry>> Entry = static (_, in result) => result.Status == OperationStatus.Ok
+        ? new(true, StoredEntry.Read(result.Value), result.Version, Readers.ExpiresAt(result.ExpiryUnixMs))
+        : default;
+
+    private static readonly ResultReader<(ulong Version, DateTimeOffset? ExpiresAt)> VersionAndExpiry =
+        static (_, in result) => result.Status == OperationStatus.Ok ? (result.Version, Readers.ExpiresAt(result.ExpiryUnixMs)) : default;
+
     private readonly IKeyspace _entries = grid.GetKeyspace(settings.Value.Keyspace, settings.Value.KeyspaceOptions);
     private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly RepeatedEvents _failures = new(time ?? TimeProvider.System);
+    private readonly KnownExpiries _expiries = new();
 
     public byte[]? Get(string key) => GetAsync(key).GetAwaiter().GetResult();
 
-    public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) =>
-        await ReadAsync(key, mustExtend: false, token).ConfigureAwait(false) is { } entry ? entry[EntryExpiry.Length..] : null;
+    public Task<byte[]?> GetAsync(string key, CancellationToken token = default) => ReadAsync(key, mustExtend: false, token);
 
     public bool TryGet(string key, IBufferWriter<byte> destination) => TryGetAsync(key, destination).AsTask().GetAwaiter().GetResult();
 
@@ -58,15 +70,7 @@ internal sealed partial class GridDistributedCache(
         ArgumentNullException.ThrowIfNull(options);
         DateTimeOffset now = _time.GetUtcNow();
         EntryExpiry expiry = EntryExpiry.Of(options, now);
-        int length = checked(EntryExpiry.Length + (int)value.Length);
-        byte[] entry = ArrayPool<byte>.Shared.Rent(length);
-        SetOptions expiring = new() { TimeToLive = expiry.Write(entry, now) };
-        value.CopyTo(entry.AsSpan(EntryExpiry.Length));
-        ValueTask<SetResult> set = _entries.SetAsync(BytesOf(key), entry.AsSpan(0, length), expiring, cancellationToken: token);
-
-        // The keyspace has copied the bytes.
-        ArrayPool<byte>.Shared.Return(entry);
-        await set.ConfigureAwait(false);
+        await WriteAsync(BytesOf(key), expiry, value, condition: default, now, token).ConfigureAwait(false);
     }
 
     public void Refresh(string key) => RefreshAsync(key).GetAwaiter().GetResult();
@@ -74,40 +78,109 @@ internal sealed partial class GridDistributedCache(
     /// <remarks>
     /// The session middleware calls this for every request. Skipping it while an optional grid is down can only shorten an entry's life.
     /// </remarks>
-    public Task RefreshAsync(string key, CancellationToken token = default) =>
-        key is not null && Keyspace.OutagesOf(_entries) is { RejectsAll: true } ? Task.CompletedTask : ReadAsync(key!, mustExtend: true, token);
+    public Task RefreshAsync(string key, CancellationToken token = default)
+    {
+        if (key is not null && Keyspace.OutagesOf(_entries) is { RejectsAll: true })
+            return Task.CompletedTask;
+
+        // Commands would bypass an application's decorator, which may change the keys or the values.
+        return _entries is Keyspace own ? RefreshHeaderAsync(own, key!, token) : ReadAsync(key!, mustExtend: true, token);
+    }
 
     public void Remove(string key) => RemoveAsync(key).GetAwaiter().GetResult();
 
     public Task RemoveAsync(string key, CancellationToken token = default) =>
         _entries.DeleteAsync(BytesOf(key), cancellationToken: token).AsTask();
 
-    /// <summary>Reads an entry including its header, and extends its expiry if that is due.</summary>
+    /// <summary>Extends the expiry of an entry if that is due, without transferring its value.</summary>
+    /// <remarks>The first read is a peek, so every copy and cache that can answer a get can answer it.</remarks>
+    private async Task RefreshHeaderAsync(Keyspace entries, string key, CancellationToken token)
+    {
+        byte[] name = BytesOf(key);
+        (ulong version, DateTimeOffset? storedExpiry) =
+            await entries.Calls.Read(OperationKind.Peek, name, VersionAndExpiry, null, default, token).ConfigureAwait(false);
+        if (storedExpiry is not { } expiresAt || _expiries.Find(name, version, expiresAt)?.IsDue(expiresAt, _time.GetUtcNow()) is false)
+            return;
+
+        // If the entry has changed since the peek, it has a new expiry, and the condition of the write fails.
+        ClusterChannel channel = ClusterChannel.Of(entries);
+        byte[] header = await channel.GetHeaderAsync(name, EntryExpiry.Length, token).ConfigureAwait(false);
+        if (header.Length == 0)
+            return;
+        DateTimeOffset now = _time.GetUtcNow();
+        EntryExpiry expiry = EntryExpiry.Read(header);
+        _expiries.Add(name, version, expiresAt, expiry);
+        if (!expiry.IsDue(expiresAt, now))
+            return;
+        if (expiry.Write(header, now) is { } timeToLive)
+        {
+            // The header changes only once, when the window reaches the absolute expiry.
+            byte[] changed = EntryExpiry.Read(header) == expiry ? [] : header;
+            await channel.SetHeaderAsync(name, version, changed, timeToLive, token).ConfigureAwait(false);
+        }
+        else
+        {
+            // The window exceeds the grid's limit, so the entry has the keyspace's time to live, which only a set renews.
+            await ReadAsync(key, mustExtend: true, token).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Reads the value of an entry, and extends its expiry if that is due.</summary>
     /// <remarks>A read succeeds even while the grid rejects writes, because an unreadable session would sign its user out.</remarks>
     private async Task<byte[]?> ReadAsync(string key, bool mustExtend, CancellationToken token)
     {
         byte[] name = BytesOf(key);
-        GridEntry<byte[]> found = await _entries.GetEntryAsync(name, cancellationToken: token).ConfigureAwait(false);
-        if (found.Value is not { } entry)
-            return null;
+        GridEntry<StoredEntry> found = await FindAsync(name, token).ConfigureAwait(false);
+        (EntryExpiry expiry, byte[]? value) = found.Value;
+        if (found.ExpiresAt is not { } expiresAt)
+            return value;
         DateTimeOffset now = _time.GetUtcNow();
-        EntryExpiry expiry = EntryExpiry.Read(entry);
-        if (expiry.IsDue(found.ExpiresAt, now))
+        if (!expiry.IsDue(expiresAt, now))
         {
-            // The condition protects a concurrent write, which has its own expiry.
-            SetOptions options = SetOptions.IfVersion(found.Version) with { TimeToLive = expiry.Write(entry, now) };
-            try
-            {
-                await _entries.SetAsync(name, entry, options, cancellationToken: token).ConfigureAwait(false);
-            }
-            catch (GridException failure) when (!mustExtend)
-            {
-                LogLevel level = _failures.LevelOf(0, failure);
-                LogNotProlonged(level, failure);
-            }
+            _expiries.Add(name, found.Version, expiresAt, expiry);
+            return value;
         }
 
-        return entry;
+        try
+        {
+            // The condition protects a concurrent write, which has its own expiry.
+            await WriteAsync(name, expiry, new(value), SetOptions.IfVersion(found.Version), now, token).ConfigureAwait(false);
+        }
+        catch (GridException failure) when (!mustExtend)
+        {
+            LogLevel level = _failures.LevelOf(0, failure);
+            LogNotProlonged(level, failure);
+        }
+
+        return value;
+    }
+
+    /// <summary>Copies a value directly from its reply, unless the application has decorated the keyspace.</summary>
+    private ValueTask<GridEntry<StoredEntry>> FindAsync(byte[] name, CancellationToken token) =>
+        _entries is Keyspace own ? own.Calls.Read(OperationKind.Get, name, Entry, null, default, token) : FindDecoratedAsync(name, token);
+
+    private async ValueTask<GridEntry<StoredEntry>> FindDecoratedAsync(byte[] name, CancellationToken token)
+    {
+        GridEntry<byte[]> found = await _entries.GetEntryAsync(name, cancellationToken: token).ConfigureAwait(false);
+        return found.Value is { } entry ? new(true, StoredEntry.Read(entry), found.Version, found.ExpiresAt) : default;
+    }
+
+    private ValueTask<SetResult> WriteAsync(
+        byte[] name, EntryExpiry expiry, ReadOnlySequence<byte> value, SetOptions condition, DateTimeOffset now, CancellationToken token)
+    {
+        int length = checked(EntryExpiry.Length + (int)value.Length);
+        PooledBuffer buffer = PooledBuffer.Rent(length);
+        try
+        {
+            Span<byte> entry = buffer.GetSpan(length)[..length];
+            value.CopyTo(entry[EntryExpiry.Length..]);
+            return _entries.SetAsync(name, entry, condition with { TimeToLive = expiry.Write(entry, now) }, cancellationToken: token);
+        }
+        finally
+        {
+            // The keyspace has copied the bytes.
+            buffer.Release();
+        }
     }
 
     private static byte[] BytesOf(string key)
@@ -119,4 +192,9 @@ internal sealed partial class GridDistributedCache(
     [LoggerMessage(EventId = 1101,
         Message = "Failed to extend the sliding expiration of a cache entry; it keeps its previous expiry")]
     private partial void LogNotProlonged(LogLevel level, Exception failure);
+
+    private readonly record struct StoredEntry(EntryExpiry Expiry, byte[] Value)
+    {
+        public static StoredEntry Read(ReadOnlySpan<byte> entry) => new(EntryExpiry.Read(entry), entry[EntryExpiry.Length..].ToArray());
+    }
 }

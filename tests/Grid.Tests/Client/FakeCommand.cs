@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
@@ -24,8 +25,10 @@ internal static class FakeCommand
     public static bool Overlap(List<FakeStep> some, List<FakeStep> others) =>
         some.Exists(one => others.Exists(other => one.Keyspace == other.Keyspace && (one.Key is null || other.Key is null || one.Key == other.Key)));
 
-    public static OperationResult Execute(scoped ReadOnlySpan<byte> command, FakeShard shard)
+    public static OperationResult Execute(string keyspace, scoped ReadOnlySpan<byte> command, FakeShard shard)
     {
+        if (Split(command) is ["GETRANGE", string key, "0", string last])
+            return ReadHeader(keyspace, key, int.Parse(last, CultureInfo.InvariantCulture) + 1, shard);
         List<string> replies = [.. StepsOf(command).Select(step => Execute(step, shard.OwnerOf?.Invoke(step) ?? shard))];
         string reply = Split(command)[0] == "GRID.CALL" ? "$0\r\n\r\n" : $"*{replies.Count}\r\n{string.Concat(replies)}";
         return new OperationResult { HasValue = true, Value = Encoding.Latin1.GetBytes(reply) };
@@ -41,6 +44,15 @@ internal static class FakeCommand
             Value = Encoding.Latin1.GetBytes(step.Value ?? ""),
         });
         return step.Value is not null ? "+OK\r\n" : result.HasValue ? $"${result.Value.Length}\r\n{Encoding.Latin1.GetString(result.Value)}\r\n" : "_\r\n";
+    }
+
+    private static OperationResult ReadHeader(string keyspace, string key, int length, FakeShard shard)
+    {
+        Encoding text = Encoding.Latin1;
+        Operation get = new() { Kind = OperationKind.Get, Keyspace = text.GetBytes(keyspace), Key = text.GetBytes(key) };
+        string value = text.GetString(shard.Execute(get).Value);
+        string header = value[..Math.Min(length, value.Length)];
+        return new OperationResult { HasValue = true, Value = text.GetBytes($"${header.Length}\r\n{header}\r\n") };
     }
 
     private static FakeStep StepOf(string keyspace, string[] command) => new(keyspace, command[1], command.ElementAtOrDefault(2));

@@ -253,7 +253,7 @@ internal sealed class FakeShard(int number, TimeProvider time)
         if (LacksReplicas && operation.IsWrite && header.Durability == WriteDurability.Replicated)
             return Status(OperationStatus.NotEnoughReplicas);
         int before = Applied.Count + Clears.Count;
-        OperationResult result = operation.IsCommand ? FakeCommand.Execute(operation.Value, this) : Execute(operation);
+        OperationResult result = operation.IsCommand ? FakeCommand.Execute(keyspace, operation.Value, this) : Execute(operation);
         if (Applied.Count + Clears.Count > before || steps.Exists(static step => step.Value is not null))
             effects[operation.Number] = new Effect(steps, result.Version, result.Number, result.Value.ToArray());
         return result;

@@ -26,6 +26,7 @@ internal sealed class LeasedRig(params IEnumerable<string> leased) : IShardTrans
 
     private readonly Queue<IThreadPoolWorkItem> _work = new();
     private readonly List<(Task<byte[]> Bytes, TaskCompletionSource<PooledBuffer> Reply)> _requests = [];
+    private readonly List<(Task<byte[]> Bytes, TaskCompletionSource<PooledBuffer> Reply)> _held = [];
     private int _clients;
 
     public PrimaryRig Primary { get; } = new(new PrimaryOptions { Replicas = 0, MinInSync = 0, LeasedCaches = leased.ToHashSet() });
@@ -34,6 +35,12 @@ internal sealed class LeasedRig(params IEnumerable<string> leased) : IShardTrans
 
     /// <summary>The number of operations that the clients have sent, without their requests for leases.</summary>
     public int Operations { get; private set; }
+
+    /// <summary>The total size of the requests and replies.</summary>
+    public long TransferredBytes { get; private set; }
+
+    /// <summary>While this is set, the replies to new requests wait for <see cref="ReleaseReplies"/>.</summary>
+    public bool HoldsReplies { get; set; }
 
     public IGrid Connect(long cacheBytes = 64 << 20)
     {
@@ -97,10 +104,17 @@ internal sealed class LeasedRig(params IEnumerable<string> leased) : IShardTrans
                 return;
             (Task<byte[]> bytes, TaskCompletionSource<PooledBuffer> reply) = _requests[index];
             _requests.RemoveAt(index);
+            TransferredBytes += bytes.Result.Length;
             PooledBuffer received = PooledBuffer.RentReceived(bytes.Result.Length);
             bytes.Result.CopyTo(received.WritableSpan);
             reply.SetResult(received);
         }
+    }
+
+    public void ReleaseReplies()
+    {
+        _requests.AddRange(_held);
+        _held.Clear();
     }
 
     void IWorkQueue.Queue(IThreadPoolWorkItem work) => _work.Enqueue(work);
@@ -112,9 +126,11 @@ internal sealed class LeasedRig(params IEnumerable<string> leased) : IShardTrans
     {
         Operations += RequestHeader.Read(request.Span, out int operations).Number == 0 ? 0 : operations;
         Ticket ticket = new() { Bytes = new() };
-        _requests.Add((ticket.Bytes.Task, new TaskCompletionSource<PooledBuffer>()));
+        TaskCompletionSource<PooledBuffer> reply = new();
+        (HoldsReplies ? _held : _requests).Add((ticket.Bytes.Task, reply));
+        TransferredBytes += request.Length;
         Primary.Core.Execute(ticket, request, Primary.Now);
         Primary.Core.Flush(Primary.Now);
-        return new(_requests[^1].Reply.Task);
+        return new(reply.Task);
     }
 }
