@@ -1,8 +1,9 @@
 using System.Buffers;
-using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Grid.Client;
 using Grid.Client.Keyspaces;
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
 using Microsoft.AspNetCore.OutputCaching;
 using Microsoft.Extensions.Options;
 
@@ -15,30 +16,35 @@ namespace Grid.Caching;
 /// </remarks>
 internal sealed class GridOutputCacheStore(IGrid grid, IOptions<GridOutputCacheOptions> settings) : IOutputCacheBufferStore
 {
-    private const int MarkLength = 16;
-
     /// <summary>Unused tags expire after this time. The pages of a tag that is still in use are then regenerated once.</summary>
     private static readonly TimeSpan TagLifetime = TimeSpan.FromDays(30);
 
-    private readonly IKeyspace<byte[], byte[]> _pages =
-        grid.GetKeyspace<byte[], byte[]>(settings.Value.Keyspace, settings.Value.KeyspaceOptions);
+    private readonly IKeyspace _pages = grid.GetKeyspace(settings.Value.Keyspace, settings.Value.KeyspaceOptions);
 
     private readonly IKeyspace<byte[], Guid> _tags =
         grid.GetKeyspace<byte[], Guid>($"{settings.Value.Keyspace}.tags", settings.Value.KeyspaceOptions);
 
     /// <summary>Whether an optional grid is down. Pages are then generated and not stored, but an eviction still throws.</summary>
-    private bool IsBypassed => Keyspace.OutagesOf(_pages.Bytes) is { RejectsAll: true };
+    private bool IsBypassed => Keyspace.OutagesOf(_pages) is { RejectsAll: true };
 
-    public async ValueTask<byte[]?> GetAsync(string key, CancellationToken cancellationToken) =>
-        await FindAsync(key, cancellationToken).ConfigureAwait(false) is { } page ? page.ToArray() : null;
+    public async ValueTask<byte[]?> GetAsync(string key, CancellationToken cancellationToken)
+    {
+        // A call that fails may still use its buffer, which is therefore left to the garbage collector.
+        PooledBuffer entry = PooledBuffer.Rent(0);
+        byte[]? page = (await FindAsync(key, entry, cancellationToken).ConfigureAwait(false))?.ToArray();
+        entry.Release();
+        return page;
+    }
 
     public async ValueTask<bool> TryGetAsync(string key, PipeWriter destination, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(destination);
-        if (await FindAsync(key, cancellationToken).ConfigureAwait(false) is not { } page)
-            return false;
-        await destination.WriteAsync(page, cancellationToken).ConfigureAwait(false);
-        return true;
+        PooledBuffer entry = PooledBuffer.Rent(0);
+        ReadOnlyMemory<byte>? found = await FindAsync(key, entry, cancellationToken).ConfigureAwait(false);
+        if (found is { } page)
+            await destination.WriteAsync(page, cancellationToken).ConfigureAwait(false);
+        entry.Release();
+        return found is not null;
     }
 
     public ValueTask SetAsync(string key, byte[] value, string[]? tags, TimeSpan validFor, CancellationToken cancellationToken)
@@ -59,21 +65,9 @@ internal sealed class GridOutputCacheStore(IGrid grid, IOptions<GridOutputCacheO
 
         if (IsBypassed)
             return;
-        GetOrAddResult<Guid>[] marks = await Task.WhenAll(tags.ToArray().Select(tag =>
-            _tags.GetOrAddAsync(KeyOf(tag), Guid.NewGuid(), TagLifetime, cancellationToken: cancellationToken).AsTask())).ConfigureAwait(false);
-        using MemoryStream entry = new();
-        using BinaryWriter page = new(entry);
-        page.Write(marks.Length);
-        for (int i = 0; i < marks.Length; i++)
-        {
-            page.Write(tags.Span[i]);
-            page.Write(marks[i].Value.ToByteArray());
-        }
-
-        foreach (ReadOnlyMemory<byte> part in value)
-            page.Write(part.Span);
+        TagMark[] marks = await Task.WhenAll(tags.ToArray().Select(tag => MarkAsync(tag, cancellationToken))).ConfigureAwait(false);
         SetOptions expiry = SetOptions.ExpireAfter(validFor < GridLimits.TimeToLiveMax ? validFor : GridLimits.TimeToLiveMax);
-        await _pages.SetAsync(KeyOf(key), entry.ToArray(), expiry, cancellationToken: cancellationToken).ConfigureAwait(false);
+        await WriteAsync(key, marks, value, expiry, cancellationToken).ConfigureAwait(false);
     }
 
     public async ValueTask EvictByTagAsync(string tag, CancellationToken cancellationToken) =>
@@ -85,24 +79,44 @@ internal sealed class GridOutputCacheStore(IGrid grid, IOptions<GridOutputCacheO
         return StoredNames.KeyOf(name);
     }
 
-    /// <summary>Returns the content of a page, or null if there is no page or one of its tags was evicted.</summary>
-    private async ValueTask<ReadOnlyMemory<byte>?> FindAsync(string key, CancellationToken cancellationToken)
+    /// <summary>Returns a tag with its mark, and creates one if the tag has none.</summary>
+    private async Task<TagMark> MarkAsync(string tag, CancellationToken token) =>
+        new(tag, (await _tags.GetOrAddAsync(KeyOf(tag), Guid.NewGuid(), TagLifetime, default, token).ConfigureAwait(false)).Value);
+
+    private ValueTask<SetResult> WriteAsync(
+        string key, TagMark[] marks, ReadOnlySequence<byte> page, SetOptions expiry, CancellationToken token)
     {
-        if (IsBypassed)
+        PooledBuffer entry = PooledBuffer.Rent(checked(TagMark.MaxSizeOf(marks) + (int)page.Length));
+        try
+        {
+            TagMark.Write(marks, entry);
+            foreach (ReadOnlyMemory<byte> part in page)
+                entry.Write(part.Span);
+            return _pages.SetAsync(KeyOf(key), entry.Span, expiry, cancellationToken: token);
+        }
+        finally
+        {
+            // The keyspace has copied the bytes.
+            entry.Release();
+        }
+    }
+
+    /// <summary>Reads an entry into a buffer. Returns its page, or null if there is none or one of its tags was evicted.</summary>
+    private async ValueTask<ReadOnlyMemory<byte>?> FindAsync(string key, PooledBuffer entry, CancellationToken token)
+    {
+        if (IsBypassed || !await _pages.GetAsync(KeyOf(key), entry, cancellationToken: token).ConfigureAwait(false))
             return null;
-        GridValue<byte[]> found = await _pages.GetAsync(KeyOf(key), cancellationToken: cancellationToken).ConfigureAwait(false);
-        if (!found.TryGet(out byte[]? entry))
-            return null;
-        if (BinaryPrimitives.ReadInt32LittleEndian(entry) == 0)
-            return entry.AsMemory(sizeof(int));
-        using BinaryReader page = new(new MemoryStream(entry));
-        byte[][] tags = new byte[page.ReadInt32()][];
-        Guid[] marks = new Guid[tags.Length];
-        for (int i = 0; i < tags.Length; i++)
-            (tags[i], marks[i]) = (KeyOf(page.ReadString()), new Guid(page.ReadBytes(MarkLength)));
-        GridValue<Guid>[] now = await _tags.GetManyAsync(tags, cancellationToken: cancellationToken).ConfigureAwait(false);
-        if (!marks.SequenceEqual(now.Select(static tag => tag.OrElse(Guid.Empty))))
-            return null;
-        return entry.AsMemory((int)page.BaseStream.Position);
+        SpanReader reader = new(entry.Span);
+        TagMark[] marks = TagMark.Read(ref reader);
+        ReadOnlyMemory<byte> page = entry.Memory[reader.Position..];
+        byte[][] tags = Array.ConvertAll(marks, static mark => KeyOf(mark.Tag));
+        GridValue<Guid>[] now = tags.Length == 0 ? [] : await _tags.GetManyAsync(tags, cancellationToken: token).ConfigureAwait(false);
+        for (int i = 0; i < marks.Length; i++)
+        {
+            if (now[i].OrElse(Guid.Empty) != marks[i].Mark)
+                return null;
+        }
+
+        return page;
     }
 }

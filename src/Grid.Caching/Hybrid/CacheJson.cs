@@ -9,11 +9,8 @@ namespace Grid.Caching.Hybrid;
 /// <summary>The JSON of cached values. Thread-safe.</summary>
 internal sealed class CacheJson<T>(JsonSerializerOptions options) : IHybridCacheSerializer<T>
 {
-    public T Deserialize(ReadOnlySequence<byte> source)
-    {
-        Utf8JsonReader reader = new(source);
-        return JsonSerializer.Deserialize<T>(ref reader, options)!;
-    }
+    public T Deserialize(ReadOnlySequence<byte> source) =>
+        JsonSerializer.Deserialize<T>(source.IsSingleSegment ? source.FirstSpan : source.ToArray(), options)!;
 
     public void Serialize(T value, IBufferWriter<byte> target)
     {

@@ -4,6 +4,7 @@ using Grid.Client;
 using Grid.Client.Keyspaces;
 using Grid.Client.Near;
 using Grid.Client.Operations;
+using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 
 namespace Grid.Caching.Hybrid;
@@ -21,8 +22,11 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
 
     private const int MaxStackBytes = 256;
 
-    /// <summary>A factory that runs for longer than this can store a value that it computed before a removal.</summary>
+    /// <summary>Without leases, a factory that runs for longer than this can store a value that it computed before a removal.</summary>
     private static readonly TimeSpan TombstoneLifetime = TimeSpan.FromMinutes(1);
+
+    /// <summary>With leases, the result of a factory that runs for longer than this may not be cached.</summary>
+    private static readonly TimeSpan MaxFactoryTime = TimeSpan.FromMinutes(10);
 
     /// <summary>Unused tags expire after this time. The entries of a tag that is still in use are then recreated once.</summary>
     private static readonly TimeSpan TagLifetime = TimeSpan.FromDays(30);
@@ -31,7 +35,7 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private static readonly ResultReader<Guid> Mark = static (_, in result) =>
-        result.Value.Length == CachedEntry.MarkLength ? new Guid(result.Value) : Guid.Empty;
+        result.Value.Length == TagMark.MarkLength ? new Guid(result.Value) : Guid.Empty;
 
     public IKeyspace All { get; } = grid.GetKeyspace(options.Keyspace, options.KeyspaceOptions);
 
@@ -80,14 +84,31 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
         ReadAsync(OperationKind.Get, TagPrefix, tag, Mark, token);
 
     /// <summary>Gives an absent key a tombstone, and returns its version. Returns 0 if the key is not absent.</summary>
-    public async ValueTask<ulong> AddTombstoneAsync(string key, TimeSpan minLifetime, CancellationToken token)
+    /// <param name="key">The key.</param>
+    /// <param name="localLifetime">The time for which a node needs the tombstone after its factory has completed.</param>
+    /// <param name="token">Cancels the call.</param>
+    public async ValueTask<ulong> AddTombstoneAsync(string key, TimeSpan localLifetime, CancellationToken token)
     {
-        SetOptions ifAbsent = SetOptions.IfAbsent with { TimeToLive = minLifetime > TombstoneLifetime ? minLifetime : TombstoneLifetime };
-        return (await SetAsync(key, CachedEntry.Removed.ToArray(), ifAbsent, token).ConfigureAwait(false)).Version;
+        TimeSpan lifetime = localLifetime + MaxFactoryTime;
+        SetOptions ifAbsent = SetOptions.IfAbsent with
+        {
+            TimeToLive = lifetime < GridLimits.TimeToLiveMax ? lifetime : GridLimits.TimeToLiveMax,
+        };
+        return (await All.SetAsync(Name(EntryPrefix, key), CachedEntry.Removed, ifAbsent, default, token).ConfigureAwait(false)).Version;
     }
 
-    public ValueTask<SetResult> SetAsync(string key, byte[] entry, SetOptions condition, CancellationToken token) =>
-        All.SetAsync(Name(EntryPrefix, key), entry, condition, default, token);
+    /// <summary>Stores the result of <see cref="CachedEntry.Write"/>, and releases it.</summary>
+    public ValueTask<SetResult> SetAsync(string key, PooledBuffer entry, SetOptions condition, CancellationToken token)
+    {
+        try
+        {
+            return All.SetAsync(Name(EntryPrefix, key), entry.Span, condition, default, token);
+        }
+        finally
+        {
+            entry.Release();
+        }
+    }
 
     public ValueTask<SetResult> RemoveAsync(string key, CancellationToken token) =>
         All.SetAsync(Name(EntryPrefix, key), CachedEntry.Removed, SetOptions.ExpireAfter(TombstoneLifetime), default, token);

@@ -9,6 +9,7 @@ using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Serialization;
 using Grid.Client.Serialization.RoundTrips;
 using Grid.Client.TypeChanges;
+using Grid.Formats.Buffers;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -21,6 +22,7 @@ namespace Grid.Caching.Hybrid;
 internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer, RoundTripCheck? Check, TypeGuard Guard)
 {
     private const string Subject = "a write to HybridCache";
+    private const int FirstBufferBytes = 4096;
 
     /// <summary>Whether values are immutable, so that callers can share one instance.</summary>
     private static bool IsShared => Immutability<T>.IsImmutable;
@@ -72,9 +74,11 @@ internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer, RoundT
     {
         if (value is null)
             return null;
-        ArrayBufferWriter<byte> bytes = new();
-        Serializer.Serialize(value, bytes);
-        return bytes.WrittenMemory;
+        PooledBuffer buffer = PooledBuffer.Rent(FirstBufferBytes);
+        Serializer.Serialize(value, buffer);
+        byte[] bytes = buffer.Span.ToArray();
+        buffer.Release();
+        return bytes;
     }
 
     private string? FindLoss(T value, ReadOnlyMemory<byte> written, WrittenObject[] objects) =>

@@ -1,11 +1,8 @@
-using System.Buffers;
-using System.Text;
 using Grid.Client;
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
 
 namespace Grid.Caching.Hybrid;
-
-/// <summary>A tag and the mark that it had when an entry was stored. The entry is valid only while the tag has this mark.</summary>
-internal readonly record struct TagMark(string Tag, Guid Mark);
 
 /// <summary>A cache entry as it is stored in the grid.</summary>
 /// <remarks>
@@ -15,14 +12,13 @@ internal readonly record struct TagMark(string Tag, Guid Mark);
 /// <param name="Value">The serialized value; null if the value is null.</param>
 internal sealed record CachedEntry(TagMark[] Tags, ReadOnlyMemory<byte>? Value)
 {
-    public const int MarkLength = 16;
-
     private const byte RemovedKind = 0;
     private const byte ValueKind = 1;
     private const byte NullKind = 2;
 
     /// <summary>
-    /// The tombstone of a recently removed entry. It stops a factory that started before the removal from storing its result.
+    /// The tombstone of an entry that was recently removed or is being created. It gives the key a version, on which the storing of a
+    /// factory's result depends.
     /// </summary>
     public static ReadOnlySpan<byte> Removed => [RemovedKind];
 
@@ -35,6 +31,9 @@ internal sealed record CachedEntry(TagMark[] Tags, ReadOnlyMemory<byte>? Value)
     /// </summary>
     public ulong Version { get; set; }
 
+    /// <summary>The revision of the node's marks at which all tags were last found valid, or 0.</summary>
+    public long CheckedRevision { get; set; }
+
     /// <summary>The last type for which the value is known to have all members, or null.</summary>
     public Type? CompleteAs { get; set; }
 
@@ -46,32 +45,18 @@ internal sealed record CachedEntry(TagMark[] Tags, ReadOnlyMemory<byte>? Value)
     {
         if (bytes.Length == 0 || bytes[0] is not (ValueKind or NullKind))
             return null;
-        using MemoryStream stream = new(bytes, 1, bytes.Length - 1);
-        using BinaryReader reader = new(stream);
-        TagMark[] tags = new TagMark[reader.ReadInt32()];
-        for (int i = 0; i < tags.Length; i++)
-            tags[i] = new TagMark(reader.ReadString(), new Guid(reader.ReadBytes(MarkLength)));
-        return new CachedEntry(tags, bytes[0] == NullKind ? default(ReadOnlyMemory<byte>?) : bytes.AsMemory(1 + (int)stream.Position));
+        SpanReader reader = new(bytes.AsSpan(1));
+        TagMark[] tags = TagMark.Read(ref reader);
+        return new CachedEntry(tags, bytes[0] == NullKind ? default(ReadOnlyMemory<byte>?) : bytes.AsMemory(1 + reader.Position));
     }
 
-    /// <summary>Serializes the entry.</summary>
-    public byte[] Write()
+    /// <summary>Serializes the entry to a buffer, which the caller releases.</summary>
+    public PooledBuffer Write()
     {
-        ArrayBufferWriter<byte> bytes = new(64 + (Value?.Length ?? 0));
-        using MemoryStream stream = new();
-        using BinaryWriter writer = new(stream, Encoding.UTF8);
-        writer.Write(Value is null ? NullKind : ValueKind);
-        writer.Write(Tags.Length);
-        foreach (TagMark tag in Tags)
-        {
-            writer.Write(tag.Tag);
-            writer.Write(tag.Mark.ToByteArray());
-        }
-
-        writer.Flush();
-        bytes.Write(stream.GetBuffer().AsSpan(0, (int)stream.Length));
-        if (Value is { } value)
-            bytes.Write(value.Span);
-        return bytes.WrittenSpan.ToArray();
+        PooledBuffer bytes = PooledBuffer.Rent(1 + TagMark.MaxSizeOf(Tags) + (Value?.Length ?? 0));
+        bytes.WriteByte(Value is null ? NullKind : ValueKind);
+        TagMark.Write(Tags, bytes);
+        bytes.Write(Value.GetValueOrDefault().Span);
+        return bytes;
     }
 }

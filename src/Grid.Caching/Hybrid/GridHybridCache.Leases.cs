@@ -72,6 +72,19 @@ internal sealed partial class GridHybridCache
     private ValueTask<ulong> FindVersionAsync(string key, CancellationToken token) =>
         _isLeased ? _grid.GetVersionAsync(key, token) : default;
 
+    /// <summary>Returns the version that a key must keep until its new value is cached, or 0 if there is none.</summary>
+    /// <remarks>
+    /// An absent key can be written and be absent again without a trace, after a clear, an eviction or an expiry. It therefore gets a
+    /// tombstone before the value is created (rule H3). The result is 0 if another write comes first.
+    /// </remarks>
+    private ValueTask<ulong> EnsureVersionAsync(string key, ulong found, EntryPolicy policy, CancellationToken token)
+    {
+        TimeSpan lifetime = policy.LocalLifetime(policy.Expiration);
+        if (!_isLeased || found != 0 || (!policy.WritesToGrid && lifetime <= TimeSpan.Zero))
+            return new(found);
+        return _grid.AddTombstoneAsync(key, lifetime, token);
+    }
+
     /// <summary>Keeps an entry in memory that is current while its key has a version.</summary>
     private void Keep(string key, LocalCacheLevel<CachedEntry>.Stamp before, CachedEntry entry, ulong version, TimeSpan lifetime)
     {
@@ -87,22 +100,7 @@ internal sealed partial class GridHybridCache
     }
 
     /// <summary>Keeps an entry that is not written to the grid, given the version that its key had before the value was created.</summary>
-    /// <remarks>An absent key can be written and be absent again without a trace, so it gets a tombstone (rule H3).</remarks>
-    private async ValueTask KeepOnlyLocallyAsync(
-        string key, LocalCacheLevel<CachedEntry>.Stamp before, CachedEntry entry, ulong version, EntryPolicy policy,
-        CancellationToken token)
-    {
-        TimeSpan lifetime = policy.LocalLifetime(policy.Expiration);
-        try
-        {
-            if (_isLeased && version == 0 && lifetime > TimeSpan.Zero)
-                version = await _grid.AddTombstoneAsync(key, lifetime, token).ConfigureAwait(false);
-            Keep(key, before, entry, _isLeased ? version : 0, lifetime);
-        }
-        catch (GridException notStored)
-        {
-            LogLevel level = LevelOf(notStored);
-            LogWithoutGrid(level, notStored, key);
-        }
-    }
+    private void KeepOnlyLocally(
+        string key, LocalCacheLevel<CachedEntry>.Stamp before, CachedEntry entry, ulong version, EntryPolicy policy) =>
+        Keep(key, before, entry, _isLeased ? version : 0, policy.LocalLifetime(policy.Expiration));
 }

@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Pipelines;
+using Grid.Formats.Buffers;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.Logging;
 
@@ -130,6 +131,7 @@ internal sealed partial class GridHybridCache
 
             // Read these first, so that removing the key or a tag while the factory runs invalidates its result.
             version = reads ? stored.Version : await FindVersionAsync(key, token).ConfigureAwait(false);
+            version = await EnsureVersionAsync(key, version, policy, token).ConfigureAwait(false);
             marks = await MarksAsync(tags, token).ConfigureAwait(false);
         }
         catch (GridException unreachable)
@@ -159,11 +161,14 @@ internal sealed partial class GridHybridCache
             return created;
         }
 
-        SetOptions condition = !reads ? default : stored.Found ? SetOptions.IfVersion(stored.Version) : SetOptions.IfAbsent;
+        // With leases, only a version proves that the key has not changed (rule H3).
+        if (_isLeased && reads && version == 0)
+            return created;
+        SetOptions condition = !reads ? default : version != 0 ? SetOptions.IfVersion(version) : SetOptions.IfAbsent;
         if (policy.WritesToGrid && Encode(key, created) is { } bytes)
             await StoreAsync(key, before, created, bytes, condition, policy, token).ConfigureAwait(false);
         else
-            await KeepOnlyLocallyAsync(key, before, created, version, policy, token).ConfigureAwait(false);
+            KeepOnlyLocally(key, before, created, version, policy);
         return created;
     }
 
@@ -193,12 +198,13 @@ internal sealed partial class GridHybridCache
     }
 
     /// <summary>Serializes an entry, or returns null if it is too large for the grid.</summary>
-    private byte[]? Encode(string key, CachedEntry created)
+    private PooledBuffer? Encode(string key, CachedEntry created)
     {
-        byte[] entry = created.Write();
+        PooledBuffer entry = created.Write();
         if (entry.Length <= GridLimits.ValueBytesMax)
             return entry;
         LogTooLarge(key, entry.Length);
+        entry.Release();
         return null;
     }
 
@@ -206,8 +212,8 @@ internal sealed partial class GridHybridCache
     /// Stores a factory's result unless the entry has changed. A failure is only logged, so the caller still gets the value.
     /// </summary>
     private async ValueTask StoreAsync(
-        string key, LocalCacheLevel<CachedEntry>.Stamp before, CachedEntry created, byte[] entry, SetOptions condition, EntryPolicy policy,
-        CancellationToken token)
+        string key, LocalCacheLevel<CachedEntry>.Stamp before, CachedEntry created, PooledBuffer entry, SetOptions condition,
+        EntryPolicy policy, CancellationToken token)
     {
         try
         {

@@ -126,6 +126,12 @@ internal sealed partial class GridHybridCache
         }
 
         (bool isTag, string name) = CacheKeyspace.Read(change.Key.Span);
+        if (isTag && name == AllEntries && change.Kind == GridChangeKind.Deleted)
+        {
+            InvalidateAll();
+            return;
+        }
+
         if (isTag)
         {
             InvalidateTag(name, change.Version);

@@ -132,7 +132,8 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         else
         {
             ulong version = await FindVersionAsync(key, cancellationToken).ConfigureAwait(false);
-            await KeepOnlyLocallyAsync(key, before, entry, version, policy, cancellationToken).ConfigureAwait(false);
+            version = await EnsureVersionAsync(key, version, policy, cancellationToken).ConfigureAwait(false);
+            KeepOnlyLocally(key, before, entry, version, policy);
         }
 
         // A load that started during the write may have read the previous value.
@@ -158,6 +159,9 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         {
             // This also deletes the marks of all tags.
             await _grid.All.ClearAsync(cancellationToken: cancellationToken).ConfigureAwait(false);
+
+            // The shards are cleared one by one. A factory can have got a new mark from one, and then lost a tombstone on another.
+            await _grid.RemoveTagAsync(AllEntries, cancellationToken).ConfigureAwait(false);
             InvalidateAll();
             return;
         }
@@ -195,6 +199,9 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
     {
         if (entry.Tags is [{ Tag: "" }])
             return entry.Tags == _unknownTags;
+        long revision = _tags.Revision;
+        if (entry.CheckedRevision == revision)
+            return true;
         foreach (TagMark tag in entry.Tags)
         {
             // Removing the wildcard tag clears the local cache, so its mark need not be checked.
@@ -202,6 +209,7 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
                 return false;
         }
 
+        entry.CheckedRevision = revision;
         return true;
     }
 

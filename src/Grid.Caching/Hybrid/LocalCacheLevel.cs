@@ -22,6 +22,7 @@ internal sealed class LocalCacheLevel<T>(long maxSize, TimeProvider time) : IDis
     private readonly MemoryCache _entries = new(new MemoryCacheOptions { SizeLimit = maxSize, Clock = new Clock(time) });
     private readonly long[] _marks = new long[Marks];
     private long _generation;
+    private long _revision = 1;
     private volatile bool _isWatching;
 
     /// <summary>An item and the version of its entry in the grid; 0 if it is not in the grid.</summary>
@@ -29,6 +30,9 @@ internal sealed class LocalCacheLevel<T>(long maxSize, TimeProvider time) : IDis
 
     /// <summary>The state of a key's invalidations before a load.</summary>
     public readonly record struct Stamp(long Generation, long Mark);
+
+    /// <summary>A positive number that changes after each invalidation. An item that was found stays current until then.</summary>
+    public long Revision => Volatile.Read(ref _revision);
 
     public bool TryGet(string key, out T? item)
     {
@@ -66,8 +70,10 @@ internal sealed class LocalCacheLevel<T>(long maxSize, TimeProvider time) : IDis
         Cached cached = new(item, version);
         _entries.Set(key, cached, new MemoryCacheEntryOptions { AbsoluteExpirationRelativeToNow = lifetime, Size = size });
         Interlocked.MemoryBarrier();
-        if (IsStale(key, before, version))
-            _entries.Remove(key);
+        if (!IsStale(key, before, version))
+            return;
+        _entries.Remove(key);
+        Interlocked.Increment(ref _revision);
     }
 
     /// <summary>Invalidates all versions of an entry before <paramref name="version"/>.</summary>
@@ -76,6 +82,7 @@ internal sealed class LocalCacheLevel<T>(long maxSize, TimeProvider time) : IDis
         Interlocked.Exchange(ref _marks[SlotOf(key)], MarkOf(key, version));
         if (_entries.TryGetValue(key, out object? found) && found is Cached cached && cached.Version < version)
             _entries.Remove(key);
+        Interlocked.Increment(ref _revision);
     }
 
     /// <summary>Invalidates all entries.</summary>
@@ -83,6 +90,7 @@ internal sealed class LocalCacheLevel<T>(long maxSize, TimeProvider time) : IDis
     {
         Interlocked.Increment(ref _generation);
         _entries.Clear();
+        Interlocked.Increment(ref _revision);
     }
 
     /// <summary>Records whether changes are watched.</summary>

@@ -9,6 +9,21 @@ public sealed class LocalCacheLevelTests
 {
     private static readonly string[] Keys = ["a", "b", "c"];
 
+    /// <summary>A hit skips the lookups of its tags while the revision stays the same.</summary>
+    [Fact]
+    public void Only_an_invalidation_changes_the_revision()
+    {
+        using LocalCacheLevel<int> level = new(1000, TimeProvider.System);
+        level.SetWatching(true);
+        long first = level.Revision;
+        level.Put("a", level.Begin("a"), 1, version: 1, size: 1, TimeSpan.FromMinutes(1));
+        Assert.Equal(first, level.Revision);
+        level.OnChanged("a", version: 2);
+        long second = level.Revision;
+        level.Clear();
+        Assert.Distinct([first, second, level.Revision]);
+    }
+
     /// <summary>After all change notifications have arrived, no stale value remains, however late a load completes.</summary>
     [Fact]
     public void No_stale_value_survives_its_change_notification() => Gen.UInt.Sample(
