@@ -296,6 +296,8 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     private Written WriteBoth(TKey key, TValue value, in CallOptions options)
     {
         Written written = WriteKey(key);
+        if (_values is BytesForm && value is byte[] bytes)
+            return written with { Bytes = bytes };
         try
         {
             Write(TrackedAt(written.Key, options) ?? _checked, value, written.Scratch);
@@ -335,9 +337,12 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
 
         public int KeyLength { get; set; }
 
+        /// <summary>A value that needs no serialization, and is not in the buffer.</summary>
+        public byte[]? Bytes { get; init; }
+
         public readonly ReadOnlySpan<byte> Key => Scratch.Memory.Span[..KeyLength];
 
-        public readonly ReadOnlySpan<byte> Value => Scratch.Memory.Span[KeyLength..];
+        public readonly ReadOnlySpan<byte> Value => Bytes ?? Scratch.Memory.Span[KeyLength..];
 
         public readonly void Dispose() => Scratch.Return();
     }

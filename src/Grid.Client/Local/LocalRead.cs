@@ -1,7 +1,6 @@
-using System.Buffers;
 using Grid.Client.Operations;
+using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
-using OperationStatus = Grid.Formats.Operations.OperationStatus;
 
 namespace Grid.Client.Local;
 
@@ -11,13 +10,10 @@ namespace Grid.Client.Local;
 /// </summary>
 internal sealed class LocalRead : SynchronousRead
 {
-    private const int KeptBytesMax = 1024 * 1024;
-    private const int FirstBytes = 1024;
-
     [ThreadStatic]
     private static LocalRead? _mine;
 
-    private ArrayBufferWriter<byte> _value = new(FirstBytes);
+    private readonly ReusableBuffer _value = new();
 
     /// <summary>Reads an entry. Returns false if the caller must use the primary.</summary>
     /// <param name="calls">The client's shared call state.</param>
@@ -67,7 +63,7 @@ internal sealed class LocalRead : SynchronousRead
         out T result)
     {
         bool wantsValue = kind == OperationKind.Get;
-        if (!copies.TryRead(keyspace, key, settings.MaxStalenessMs, wantsValue ? _value : null, out LocalEntry entry))
+        if (!copies.TryRead(keyspace, key, settings.MaxStalenessMs, wantsValue ? _value.Buffer : null, out LocalEntry entry))
         {
             result = default!;
             return false;
@@ -78,7 +74,7 @@ internal sealed class LocalRead : SynchronousRead
         {
             Status = entry.Found ? OperationStatus.Ok : OperationStatus.NotFound,
             HasValue = entry.Found && wantsValue,
-            Value = _value.WrittenSpan,
+            Value = _value.Buffer.Span,
             Version = entry.Version,
             ExpiryUnixMs = entry.ExpiryUnixMs,
         };
@@ -99,9 +95,6 @@ internal sealed class LocalRead : SynchronousRead
     {
         EndSpan(null);
         StopListening();
-        if (_value.Capacity > KeptBytesMax)
-            _value = new(FirstBytes);
-        else
-            _value.ResetWrittenCount();
+        _value.Clear();
     }
 }

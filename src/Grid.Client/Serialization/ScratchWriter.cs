@@ -1,16 +1,20 @@
 using System.Buffers;
+using Grid.Formats.Buffers;
 
 namespace Grid.Client.Serialization;
 
 /// <summary>A growable per-thread buffer in which keys and values are serialized before they are copied into a batch.</summary>
 internal sealed class ScratchWriter : IBufferWriter<byte>
 {
-    private const int KeptBytesMax = 1024 * 1024;
+    private const int FirstBytes = 512;
+
+    /// <summary>A larger array returns to the pool after each use.</summary>
+    private const int MaxKeptBytes = 64 * 1024;
 
     [ThreadStatic]
     private static ScratchWriter? _mine;
 
-    private byte[] _bytes = new byte[512];
+    private byte[] _bytes = BytePool.Instance.Rent(FirstBytes);
     private bool _taken;
 
     public int Length { get; private set; }
@@ -32,8 +36,8 @@ internal sealed class ScratchWriter : IBufferWriter<byte>
     public void Return()
     {
         _taken = false;
-        if (_bytes.Length > KeptBytesMax)
-            _bytes = new byte[512];
+        if (_bytes.Length > MaxKeptBytes)
+            Replace(FirstBytes, keptBytes: 0);
     }
 
     /// <summary>Removes the bytes after a length that the buffer had.</summary>
@@ -62,6 +66,14 @@ internal sealed class ScratchWriter : IBufferWriter<byte>
     {
         int needed = Math.Max(sizeHint, 1);
         if (_bytes.Length - Length < needed)
-            Array.Resize(ref _bytes, (int)Math.Min(Math.Max((long)Length + needed, 2L * _bytes.Length), Array.MaxLength));
+            Replace((int)Math.Min(Math.Max((long)Length + needed, 2L * _bytes.Length), Array.MaxLength), Length);
+    }
+
+    private void Replace(int capacity, int keptBytes)
+    {
+        byte[] previous = _bytes;
+        _bytes = BytePool.Instance.Rent(capacity);
+        previous.AsSpan(0, keptBytes).CopyTo(_bytes);
+        BytePool.Instance.Return(previous);
     }
 }

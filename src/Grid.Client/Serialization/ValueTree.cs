@@ -9,6 +9,7 @@ namespace Grid.Client.Serialization;
 /// <summary>The objects in the JSON of a value, and the members that their contracts don't know. It takes one pass to build.</summary>
 internal sealed class ValueTree(byte[] json, bool probesConverters)
 {
+    private char[] _name = [];
     private JsonTypeInfo? _contract;
     private HashSet<ulong>? _values;
 
@@ -124,12 +125,13 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
         ValueNode node = new(this, contract, owner, path, start) { Leading = discriminator };
         node.Unwritable = derived is null ? discriminator : null;
         Nodes.Add(node);
-        Dictionary<string, KnownMember> members = KnownMembers.Of(contract);
-        bool knowsAll = contract.Properties.Count > members.Count;
+        Dictionary<string, KnownMember>.AlternateLookup<ReadOnlySpan<char>> members =
+            KnownMembers.Of(contract).GetAlternateLookup<ReadOnlySpan<char>>();
+        bool knowsAll = contract.Properties.Count > members.Dictionary.Count;
         for (bool isFirst = true; reader.Read() && reader.TokenType != JsonTokenType.EndObject; isFirst = false)
         {
             int memberStart = (int)reader.TokenStartIndex;
-            string name = reader.GetString()!;
+            ReadOnlySpan<char> name = ReadName(reader);
             reader.Read();
             if (members.TryGetValue(name, out KnownMember? member) && member.IsRead)
             {
@@ -141,16 +143,24 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
             reader.Skip();
             if (member is { IsIgnoredState: true })
                 AddIgnoredState(reader, member, memberStart);
-            node.FirstUnmapped ??= member is null && token != JsonTokenType.Null ? name : null;
+            node.FirstUnmapped ??= member is null && token != JsonTokenType.Null ? name.ToString() : null;
             if (member is not null || knowsAll)
                 continue;
             (node.Unknown ??= []).Add(memberStart..(int)reader.BytesConsumed);
-            node.Leading ??= isFirst ? name : null;
-            node.FirstUnknown ??= token == JsonTokenType.Null ? null : name;
+            node.Leading ??= isFirst ? name.ToString() : null;
+            node.FirstUnknown ??= token == JsonTokenType.Null ? null : name.ToString();
         }
 
         node.End = (int)reader.BytesConsumed;
         return node.Content;
+    }
+
+    /// <summary>Returns the name of a member, which is valid until the next call.</summary>
+    private ReadOnlySpan<char> ReadName(scoped in Utf8JsonReader reader)
+    {
+        if (_name.Length < reader.ValueSpan.Length)
+            _name = new char[2 * reader.ValueSpan.Length];
+        return _name.AsSpan(0, reader.CopyString(_name));
     }
 
     private void AddIgnoredState(in Utf8JsonReader reader, KnownMember member, int start)

@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using System.Buffers;
 
 namespace Grid.Client.Serialization.RoundTrips;
 
@@ -12,10 +12,16 @@ internal readonly record struct WrittenObject(object Value, Type Contract, int E
 /// <remarks>Only the serializer sees the elements of a lazy sequence, which must not be enumerated twice.</remarks>
 internal readonly ref struct WrittenObjects
 {
+    private const int MinCapacity = 256;
+
+    /// <summary>A larger array returns to the pool after each use.</summary>
     private const int MaxKeptCapacity = 4096;
 
     [ThreadStatic]
-    private static List<WrittenObject>? _objects;
+    private static WrittenObject[]? _objects;
+
+    [ThreadStatic]
+    private static int _count;
 
     [ThreadStatic]
     private static int _depth;
@@ -25,18 +31,21 @@ internal readonly ref struct WrittenObjects
     private WrittenObjects(int start) => _start = start;
 
     /// <summary>The objects, each after its parts.</summary>
-    public ReadOnlySpan<WrittenObject> All => CollectionsMarshal.AsSpan(_objects)[_start..];
+    public ReadOnlySpan<WrittenObject> All => _objects.AsSpan(_start.._count);
 
     public static WrittenObjects Record()
     {
         _depth++;
-        return new((_objects ??= []).Count);
+        return new(_count);
     }
 
     public static void Add(WrittenObject written)
     {
-        if (_depth > 0)
-            _objects!.Add(written);
+        if (_depth == 0)
+            return;
+        if (_count == (_objects?.Length ?? 0))
+            Grow();
+        _objects![_count++] = written;
     }
 
     /// <summary>Returns the objects by position. The first wins, because a converter's other output has the same offset.</summary>
@@ -52,8 +61,22 @@ internal readonly ref struct WrittenObjects
     {
         if (--_depth > 0 || _start > 0)
             return;
-        _objects!.Clear();
-        if (_objects.Capacity > MaxKeptCapacity)
+        _objects.AsSpan(0, _count).Clear();
+        _count = 0;
+        if (_objects is { Length: > MaxKeptCapacity } large)
+        {
             _objects = null;
+            ArrayPool<WrittenObject>.Shared.Return(large);
+        }
+    }
+
+    private static void Grow()
+    {
+        WrittenObject[]? full = _objects;
+        _objects = ArrayPool<WrittenObject>.Shared.Rent(Math.Max(2 * _count, MinCapacity));
+        if (full is null)
+            return;
+        full.CopyTo(_objects, 0);
+        ArrayPool<WrittenObject>.Shared.Return(full, clearArray: true);
     }
 }
