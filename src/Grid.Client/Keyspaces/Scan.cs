@@ -1,13 +1,12 @@
 using System.Runtime.CompilerServices;
 using Grid.Client.Operations;
-using Grid.Client.Pipelines;
 using Grid.Client.Routing;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Keyspaces;
 
-/// <summary>Scans a keyspace one shard at a time, and prefetches the next page while the current one is consumed.</summary>
+/// <summary>Enumerates the entries of a keyspace shard by shard.</summary>
 internal static class Scan
 {
     private const int PageEntriesMax = 100_000;
@@ -26,15 +25,13 @@ internal static class Scan
         int bytesMax = Checks.InRange(scan.PageBytes, ScanOptions.PageBytesDefault, PageBytesMin, PageBytesMax, nameof(ScanOptions.PageBytes));
         if (scan.Prefix.Length > GridLimits.KeyBytesMax)
             throw new ArgumentException($"A prefix of {scan.Prefix.Length} bytes exceeds the maximum key size ({GridLimits.KeyBytesMax}).", nameof(scan));
-        return Walk(calls, scan, settings, entriesMax, bytesMax, (key, value), token, default);
+        return Walk(calls, scan with { PageEntries = entriesMax, PageBytes = bytesMax }, settings, (key, value), token, default);
     }
 
     private static async IAsyncEnumerable<ScanEntry<TKey, TValue>> Walk<TKey, TValue>(
         KeyspaceCalls calls,
         ScanOptions scan,
         CallSettings settings,
-        int entriesMax,
-        int bytesMax,
         (Convert<TKey> Key, Convert<TValue> Value) convert,
         CancellationToken callToken,
         [EnumeratorCancellation] CancellationToken loopToken)
@@ -44,20 +41,19 @@ internal static class Scan
             : null;
         CancellationToken token = both?.Token ?? (callToken.CanBeCanceled ? callToken : loopToken);
         await calls.Dispatcher.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
-        ShardPipeline[] shards = calls.Dispatcher.Shards;
         KeyPlacement placement = calls.Dispatcher.Routing.PlacementOf(calls.Name);
-        (int shard, int end) = RangeOf(placement.Home, scan.Prefix.Span, shards.Length);
         bool began = false;
         List<ScanEntry<TKey, TValue>> entries = [];
-        ValueTask<byte[]> coming = calls.ScanPage(shards[shard], 0, scan, entriesMax, bytesMax, Readers.Page, settings, token);
-        while (shard < end)
+        ScanPages pages = new(calls, scan, settings, token);
+        pages.Start(placement.Home);
+        while (!pages.IsDone)
         {
             byte[]? page = null;
             try
             {
-                page = await coming.ConfigureAwait(false);
+                page = await pages.Next.ConfigureAwait(false);
             }
-            catch (GridUnavailableException) when (!began && shards != calls.Dispatcher.Shards)
+            catch (GridUnavailableException) when (!began && pages.Shards != calls.Dispatcher.Shards)
             {
                 // The cluster was re-created before any entry was returned, so restart on the new shards.
             }
@@ -69,18 +65,12 @@ internal static class Scan
             // Otherwise the placement changes only while the keyspace is empty, so the entries that were returned so far no longer exist.
             if (page is null || current != placement)
             {
-                shards = calls.Dispatcher.Shards;
                 placement = current;
-                (shard, end) = RangeOf(placement.Home, scan.Prefix.Span, shards.Length);
-                coming = calls.ScanPage(shards[shard], 0, scan, entriesMax, bytesMax, Readers.Page, settings, token);
+                pages.Start(placement.Home);
                 continue;
             }
 
-            (ulong cursor, bool done) = Read(calls, page, scan.KeysOnly, shard, convert, entries);
-            if (done)
-                (shard, cursor) = (shard + 1, 0);
-            if (shard < end)
-                coming = calls.ScanPage(shards[shard], cursor, scan, entriesMax, bytesMax, Readers.Page, settings, token);
+            pages.Advance(page.Length, Read(calls, page, scan.KeysOnly, pages.Shard, convert, entries));
             began |= entries.Count > 0;
             foreach (ScanEntry<TKey, TValue> entry in entries)
                 yield return entry;
@@ -109,7 +99,8 @@ internal static class Scan
         return (tagged, tagged + 1);
     }
 
-    private static (ulong Cursor, bool Done) Read<TKey, TValue>(
+    /// <returns>The cursor for the next page of the shard, or null if there is none.</returns>
+    private static ulong? Read<TKey, TValue>(
         KeyspaceCalls calls, byte[] page, bool keysOnly, int shard, (Convert<TKey> Key, Convert<TValue> Value) convert, List<ScanEntry<TKey, TValue>> entries)
     {
         entries.Clear();
@@ -122,7 +113,7 @@ internal static class Scan
                 entries.Add(Read(calls, shard, convert, (Within(page, key), content), version, expiryUnixMs) with { Type = reader.Type });
             }
 
-            return (reader.Cursor, reader.Done);
+            return reader.Done ? null : reader.Cursor;
         }
         catch (MalformedException corrupt)
         {
