@@ -238,6 +238,10 @@ public sealed partial class GridSortedSet<T> : GridCollection
     public ValueTask<KeyMigrationResult> MigrateMembersAsync(CancellationToken cancellationToken = default) =>
         MemberMigration.OfSortedSetAsync<T>(this, cancellationToken);
 
+    /// <summary>Enumerates the members whose bytes are above the given ones, with one request for each.</summary>
+    internal IAsyncEnumerable<ScoredMember<T>> SeekAsync(byte[] after, CancellationToken token) =>
+        CollectionScan.ByKey(this, "zset", pageSize: 1, ReadMember, _members, default, token, after);
+
     private static ScoredMember<T> ReadMember(ref RespReader reply, object? form) =>
         new(((Form<T>)form!).Read(reply.Read().Text), reply.Read().ToDouble());
 

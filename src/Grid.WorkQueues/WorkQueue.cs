@@ -85,7 +85,7 @@ public class WorkQueue
 
     /// <summary>Finds an unfinished job or a dead letter.</summary>
     /// <remarks>
-    /// To find a job by its key, pass the result of <see cref="GetJobId"/> directly. For other IDs, it can read the whole queue.
+    /// To find a job by its key, pass the result of <see cref="GetJobId"/> directly. For other IDs, it can read all ready jobs.
     /// </remarks>
     /// <param name="id">The job's ID.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>

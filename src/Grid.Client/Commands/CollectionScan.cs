@@ -16,7 +16,8 @@ internal static class CollectionScan
 
     /// <summary>Validates the arguments eagerly and returns the lazy enumeration.</summary>
     public static IAsyncEnumerable<T> ByKey<T>(
-        GridCollection collection, string type, int pageSize, ReplyReader<T> readElement, object? state, CallOptions options, CancellationToken token)
+        GridCollection collection, string type, int pageSize, ReplyReader<T> readElement, object? state, CallOptions options,
+        CancellationToken token, byte[]? startAfter = null)
     {
         CheckPageSize(pageSize);
         return Enumerate(token);
@@ -24,7 +25,7 @@ internal static class CollectionScan
         async IAsyncEnumerable<T> Enumerate([EnumeratorCancellation] CancellationToken loopToken)
         {
             ReplyParser<(List<T>, byte[]?)> parser = new((ref reply, state) => ReadPage(ref reply, readElement, state));
-            byte[]? after = null;
+            byte[]? after = startAfter;
             do
             {
                 CommandBuilder command = collection.Command("GRID.ITEMS"u8).Add(type).Add(pageSize).AddIf(after is not null, after);

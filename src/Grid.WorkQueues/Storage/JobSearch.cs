@@ -2,7 +2,8 @@ using Grid.Client;
 
 namespace Grid.WorkQueues.Storage;
 
-/// <summary>Finds a job by its marker, or else by reading the queue, so that jobs without a key pay for no index. Thread-safe.</summary>
+/// <summary>Finds a job by its ID. Thread-safe.</summary>
+/// <remarks>A job in a stream is found by its marker, or else by reading the stream, so jobs without a key pay for no index.</remarks>
 internal sealed class JobSearch(QueueStore store)
 {
     /// <summary>A pass misses a job only if the job moves during it.</summary>
@@ -29,7 +30,7 @@ internal sealed class JobSearch(QueueStore store)
                 return null;
             if (current is not { } marker || marker == tried)
                 break;
-            FoundJob? found = await FindDelayedAsync(id, marker.TimeMs, token).ConfigureAwait(false)
+            FoundJob? found = await FindDelayedAsync(id, token).ConfigureAwait(false)
                 ?? await FindAroundAsync(id, marker, token).ConfigureAwait(false);
             if (found is not null)
                 return found;
@@ -40,27 +41,14 @@ internal sealed class JobSearch(QueueStore store)
         return await ScanAsync(id, token).ConfigureAwait(false);
     }
 
-    /// <summary>Bisects the jobs with one due time, which can be many.</summary>
-    private async Task<FoundJob?> FindDelayedAsync(Guid id, long dueMs, CancellationToken token)
+    /// <summary>Seeks to the ID, with which a member begins. Only corrupt members, whose ID is empty, can be anywhere.</summary>
+    private async Task<FoundJob?> FindDelayedAsync(Guid id, CancellationToken token)
     {
-        ScoreRange due = new(dueMs, dueMs);
-        byte[] prefix = StoredJob.PrefixOf(id);
-        long low = 0;
-        long high = await store.Delayed.CountByScoreAsync(due, default, token).ConfigureAwait(false);
-        while (low < high)
-        {
-            long skip = Math.Max(low, (low + high - FirstPageSize) / 2);
-            ScoredMember<byte[]>[] page =
-                await store.Delayed.RangeByScoreAsync(due, false, skip, FirstPageSize, default, token).ConfigureAwait(false);
-            if (page.Select(AmongDelayed).FirstOrDefault(found => found.Job.Id == id) is { } delayed)
-                return delayed;
-            if (page is [.., var last] && last.Member.AsSpan().SequenceCompareTo(prefix) < 0)
-                low = skip + page.Length;
-            else
-                high = skip;
-        }
-
-        return null;
+        IAsyncEnumerable<ScoredMember<byte[]>> candidates = id == Guid.Empty
+            ? store.Delayed.ScanAsync(PageSize, default, token)
+            : StoredJob.PrefixesOf(id).ToAsyncEnumerable().SelectMany(prefix => store.Delayed.SeekAsync(prefix, token).Take(1));
+        return await candidates.Select(member => FoundJob.AmongDelayed(member, store.Time))
+            .FirstOrDefaultAsync(found => found.Job.Id == id, token).ConfigureAwait(false);
     }
 
     /// <summary>Reads a stream in both directions from the marker's time, because an entry's ID comes from a silo's clock.</summary>
@@ -94,13 +82,12 @@ internal sealed class JobSearch(QueueStore store)
         for (int pass = 0; pass < MaxPasses; pass++)
         {
             StreamEntryId end = await ReadLastIdAsync(token).ConfigureAwait(false);
-            FoundJob? found = await store.Jobs.ScanAsync(searched, PageSize, default, token)
-                .TakeWhile(entry => entry.Id <= end)
-                .Select(static entry => FoundJob.In(entry, JobState.Ready))
-                .Concat(store.Delayed.ScanAsync(PageSize, default, token).Select(AmongDelayed))
-                .Concat(store.DeadLetters.ScanAsync(default, PageSize, default, token).Select(AsDeadLetter))
-                .FirstOrDefaultAsync(found => found.Job.Id == id, token)
-                .ConfigureAwait(false);
+            FoundJob? found =
+                await FindInAsync(store.Jobs.ScanAsync(searched, PageSize, default, token).TakeWhile(job => job.Id <= end), JobState.Ready)
+                    .ConfigureAwait(false)
+                ?? await FindDelayedAsync(id, token).ConfigureAwait(false)
+                ?? await FindInAsync(store.DeadLetters.ScanAsync(default, PageSize, default, token), JobState.DeadLetter)
+                    .ConfigureAwait(false);
             if (found is not null || end == await ReadLastIdAsync(token).ConfigureAwait(false))
                 return found;
             searched = end;
@@ -108,11 +95,10 @@ internal sealed class JobSearch(QueueStore store)
 
         return null;
 
-        static FoundJob AsDeadLetter(GridStreamEntry<byte[]> entry) => FoundJob.In(entry, JobState.DeadLetter);
+        ValueTask<FoundJob?> FindInAsync(IAsyncEnumerable<GridStreamEntry<byte[]>> entries, JobState state) =>
+            entries.Select(entry => FoundJob.In(entry, state)).FirstOrDefaultAsync(found => found.Job.Id == id, token);
     }
 
     private async Task<StreamEntryId> ReadLastIdAsync(CancellationToken token) =>
         (await store.Jobs.GetInfoAsync(default, token).ConfigureAwait(false)).LastId;
-
-    private FoundJob AmongDelayed(ScoredMember<byte[]> member) => FoundJob.AmongDelayed(member, store.Time);
 }

@@ -58,8 +58,9 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
         }
     }
 
-    /// <summary>Returns the first bytes of a job without flags, which order the delayed jobs that have the same due time.</summary>
-    public static byte[] PrefixOf(Guid id) => [Version, 0, .. id.ToByteArray(bigEndian: true)];
+    /// <summary>Returns the bytes with which a delayed job can begin.</summary>
+    public static byte[][] PrefixesOf(Guid id) =>
+        [[Version, 0, .. id.ToByteArray(bigEndian: true)], [Version, IsolatedFlag, .. id.ToByteArray(bigEndian: true)]];
 
     public StoredJob WithError(string error, string details = "") => this with
     {

@@ -149,13 +149,13 @@ internal static class GrowthRows
 
     private static GrowthRow[] Services =>
     [
-        new("read and extend a cache entry", 50_000, Linear, static async (rig, size) =>
+        new("refresh a cache entry", 50_000, Constant, static async (rig, size) =>
         {
             await rig.Cache.SetAsync("entry", new byte[size], new DistributedCacheEntryOptions { SlidingExpiration = Hour });
             return () =>
             {
                 rig.Time.Advance(Hour / 2);
-                return rig.Cache.GetAsync("entry");
+                return rig.Cache.RefreshAsync("entry");
             };
         }),
         new("publish to subscribers", 20, Linear, static async (rig, size) =>
@@ -177,6 +177,13 @@ internal static class GrowthRows
             await Task.WhenAll(Names(size).Select(async name => await queue.EnqueueAsync(name, Hour)));
             await queue.TryEnqueueAsync("key", "job", 2 * Hour);
             return async () => await queue.GetJobAsync(queue.GetJobId("key"));
+        }),
+        new("cancel a delayed job without a key", 200, Constant, static async (rig, size) =>
+        {
+            WorkQueue<string> queue = rig.Grid.GetWorkQueue<string>("jobs");
+            await Task.WhenAll(Names(size).Select(async name => await queue.EnqueueAsync(name, Hour)));
+            rig.Time.Advance(TimeSpan.FromSeconds(1));
+            return async () => await queue.CancelJobAsync(await queue.EnqueueAsync("job", Hour));
         }),
     ];
 
