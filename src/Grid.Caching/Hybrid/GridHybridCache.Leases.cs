@@ -1,5 +1,4 @@
 using Grid.Client;
-using Microsoft.Extensions.Logging;
 
 namespace Grid.Caching.Hybrid;
 

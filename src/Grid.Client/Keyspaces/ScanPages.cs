@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 
@@ -8,6 +9,7 @@ namespace Grid.Client.Keyspaces;
 /// A round requests the first pages of several shards together, so a scan with few results needs few round trips. The number of shards
 /// doubles after a round that has filled less than half a page, and returns to one after a round that has filled more than a page.
 /// </remarks>
+[SuppressMessage("Reliability", "CA2012", Justification = "Each page is awaited at most once, through Next.")]
 internal sealed class ScanPages(KeyspaceCalls calls, ScanOptions scan, CallSettings settings, CancellationToken token)
 {
     private const int MaxRoundShards = 32;
