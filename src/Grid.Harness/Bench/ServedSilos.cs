@@ -45,6 +45,9 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
     /// <summary>The options that <see cref="ServeProcess"/> adds to those of <c>grid serve</c>.</summary>
     public string[] Arguments { get; init; } = [];
 
+    /// <summary>The full path of the <c>grid</c> that runs the silos, or null for that of this build.</summary>
+    public string? Executable { get; init; }
+
     /// <summary>The number of silos.</summary>
     public int Count => count;
 
@@ -57,7 +60,9 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
     /// <summary>Starts the process of a stopped silo without waiting for it to be ready.</summary>
     public void Begin(int silo)
     {
-        string[] serve = ServeProcess.CommandOf(needsHarness: HasProcedures || Arguments.Length > 0);
+        string[] serve = Executable is null
+            ? ServeProcess.CommandOf(needsHarness: HasProcedures || Arguments.Length > 0)
+            : [Executable, "serve"];
         _silos[silo] = LoggedProcess.Start([.. serve, .. Arguments, .. Settings(silo)], TextWriter.Null, folder, ready: " is up: ");
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Runtime.InteropServices;
 using Grid.Server;
 
@@ -27,6 +28,30 @@ internal static partial class ProcessCpuTime
     /// <summary>Returns the total CPU time of several processes.</summary>
     /// <exception cref="CommandException">A process has exited.</exception>
     public static TimeSpan Of(IEnumerable<int> processes) => new(processes.Sum(static process => Of(process).Ticks));
+
+    /// <summary>
+    /// Returns the CPU time of the thread that recompiles the busy methods of a .NET process. It is zero without such a thread, and on
+    /// systems other than Linux. By default, the thread exits after four idle seconds, and its successor starts at zero.
+    /// </summary>
+    public static TimeSpan OfBackgroundCompiler(int process)
+    {
+        foreach (string thread in OperatingSystem.IsLinux() ? Directory.GetDirectories($"/proc/{process}/task") : [])
+        {
+            try
+            {
+                if (!File.ReadAllText($"{thread}/comm").StartsWith(".NET Tiered", StringComparison.Ordinal))
+                    continue;
+                long nanoseconds = long.Parse(File.ReadAllText($"{thread}/schedstat").Split(' ')[0], CultureInfo.InvariantCulture);
+                return new TimeSpan(nanoseconds / TimeSpan.NanosecondsPerTick);
+            }
+            catch (IOException)
+            {
+                // The thread has exited since the directory was listed.
+            }
+        }
+
+        return TimeSpan.Zero;
+    }
 
     /// <summary>Returns the CPU time of all child processes that have exited. It is zero on systems other than Linux.</summary>
     public static TimeSpan OfExitedChildren()

@@ -79,7 +79,8 @@ internal sealed class MemoryBench(MemoryOptions options, Action<string> progress
         IPeerServer? server = null;
         try
         {
-            PeersSetup setup = PeersSetup.Resp with { ExpectedKeys = data.Keys, CompactsHeap = true };
+            // An idle silo compacts its heap, so that the garbage of the load does not count as data.
+            PeersSetup setup = PeersSetup.Resp with { ExpectedKeys = data.Keys, SiloSettings = [("Silo:CompactHeapWhenIdle", true)] };
             await RunAloneAsync(async () => server = await peer.StartAsync(setup, folder.FullName, cancellation), cancellation);
             _versions[peer.Name] = server!.Version;
             using RedisConnection connection = await RedisConnection.OpenAsync(server.RespPort, cancellation);

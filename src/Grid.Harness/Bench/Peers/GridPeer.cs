@@ -71,12 +71,12 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup, ClientApi ap
             .. setup.IsProduction ? ServedSilos.ProductionSettings : ReplicationSettings(setup),
             ("Grid:DataDirectory", setup.OnDisk ? Path.Combine(folder, "data") : ""),
             ("Grid:ProcedureAssemblies", setup.HasCollections ? typeof(TransferProcedure).Assembly.Location : ""),
+            .. setup.SiloSettings,
         ];
-        if (setup.CompactsHeap)
-            settings = [.. settings, ("Silo:CompactHeapWhenIdle", true)];
         ServedSilos silos = new(setup.Servers, folder, settings)
         {
             Keepers = setup.IsProduction ? setup.Servers : 1,
+            Executable = setup.GridExecutable,
             Certificates = setup.Certificates,
             HasProcedures = setup.HasCollections,
             HasRespPorts = setup is { Load: PeersLoad.RespBenchmark } or { IsProduction: true, Load: not PeersLoad.Applications },

@@ -62,8 +62,11 @@ internal sealed record PeersSetup(int Servers, bool OnDisk, Durability Durabilit
     /// <summary>Whether the servers hold collections and can run the transfer procedure or script.</summary>
     public bool HasCollections { get; init; }
 
-    /// <summary>Whether an idle silo compacts its heap, so that the garbage of a load does not count as data.</summary>
-    public bool CompactsHeap { get; init; }
+    /// <summary>Further settings of the silos, which override those of the topology.</summary>
+    public (string Key, object Value)[] SiloSettings { get; init; } = [];
+
+    /// <inheritdoc cref="ServedSilos.Executable"/>
+    public string? GridExecutable { get; init; }
 
     /// <summary>The number of keys for which a server with an index of a fixed size is configured. Default: 16 million.</summary>
     public int ExpectedKeys { get; init; } = 16_000_000;

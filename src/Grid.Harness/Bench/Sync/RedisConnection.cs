@@ -14,7 +14,7 @@ internal sealed class RedisConnection : IDisposable
     private readonly TcpClient _client;
     private readonly Stream _stream;
     private readonly ArrayBufferWriter<byte> _command = new();
-    private readonly Queue<TaskCompletionSource<string>> _waiting = new();
+    private readonly Queue<TaskCompletionSource<RespReply>> _waiting = new();
     private readonly Lock _lock = new();
     private readonly Thread _reader;
 
@@ -63,7 +63,7 @@ internal sealed class RedisConnection : IDisposable
     /// <exception cref="IOException">The server returned an error, or the connection failed.</exception>
     public Task<string> CallAsync(params ReadOnlySpan<ReadOnlyMemory<byte>> parts)
     {
-        TaskCompletionSource<string> reply = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource<RespReply> reply = new(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_lock)
         {
             _command.ResetWrittenCount();
@@ -72,7 +72,9 @@ internal sealed class RedisConnection : IDisposable
             _stream.Write(_command.WrittenSpan);
         }
 
-        return reply.Task;
+        return ReadTextAsync(reply.Task);
+
+        static async Task<string> ReadTextAsync(Task<RespReply> pending) => (await pending).Text;
     }
 
     /// <summary>Sends a command whose arguments are separated by spaces.</summary>
@@ -80,17 +82,20 @@ internal sealed class RedisConnection : IDisposable
         CallAsync([.. command.Split(' ').Select(static word => (ReadOnlyMemory<byte>)Encoding.ASCII.GetBytes(word))]);
 
     /// <summary>Sends already encoded commands and waits for all replies.</summary>
-    public async Task SendAsync(ReadOnlyMemory<byte> commands, int count)
+    /// <remarks>The caller can continue on the reading thread, which must not dispose the connection.</remarks>
+    /// <exception cref="IOException">The server returned an error, or the connection failed.</exception>
+    public async Task<RespReply[]> SendAsync(ReadOnlyMemory<byte> commands, int count)
     {
-        TaskCompletionSource<string>[] replies = [.. Enumerable.Range(0, count).Select(static _ => new TaskCompletionSource<string>())];
+        TaskCompletionSource<RespReply>[] replies =
+            [.. Enumerable.Range(0, count).Select(static _ => new TaskCompletionSource<RespReply>())];
         lock (_lock)
         {
-            foreach (TaskCompletionSource<string> reply in replies)
+            foreach (TaskCompletionSource<RespReply> reply in replies)
                 _waiting.Enqueue(reply);
             _stream.Write(commands.Span);
         }
 
-        await Task.WhenAll(replies.Select(static reply => reply.Task));
+        return await Task.WhenAll(replies.Select(static reply => reply.Task));
     }
 
     public void Dispose()
@@ -132,20 +137,20 @@ internal sealed class RedisConnection : IDisposable
 
     private void End(RespReply reply)
     {
-        TaskCompletionSource<string> waiting;
+        TaskCompletionSource<RespReply> waiting;
         lock (_lock)
             waiting = _waiting.Dequeue();
         if (reply.IsError)
             waiting.SetException(new IOException($"redis-server returned an error: {reply.Text}"));
         else
-            waiting.SetResult(reply.Text);
+            waiting.SetResult(reply);
     }
 
     private void FailAll(IOException failure)
     {
         lock (_lock)
         {
-            while (_waiting.TryDequeue(out TaskCompletionSource<string>? waiting))
+            while (_waiting.TryDequeue(out TaskCompletionSource<RespReply>? waiting))
                 waiting.TrySetException(failure);
         }
     }
