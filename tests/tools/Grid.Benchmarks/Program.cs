@@ -1,5 +1,6 @@
 using BenchmarkDotNet.Running;
 using Grid.Benchmarks.Caches;
+using Grid.Benchmarks.Calls;
 using Grid.Benchmarks.Disk;
 using Grid.Benchmarks.DurableStreams;
 using Grid.Benchmarks.Formats;
@@ -31,6 +32,8 @@ else if (args is [NearCacheCost.CommandName])
     await NearCacheCost.RunAsync();
 else if (args is [JobThroughput.CommandName, .. string[] jobArguments])
     await JobThroughput.RunAsync(jobArguments);
+else if (args is [CallsCommand.CommandName, .. string[] calls])
+    Environment.ExitCode = await CallsCommand.RunAsync(calls);
 else if (args is [HitRates.CommandName])
     await HitRates.RunAsync();
 else if (args is [GrainCallCost.CommandName])
