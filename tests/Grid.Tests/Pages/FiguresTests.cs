@@ -80,6 +80,31 @@ public sealed class FiguresTests
     }
 
     [Fact]
+    public void The_ten_calls_with_the_highest_ratio_are_shown_with_their_growth()
+    {
+        // Call 1 has the lowest ratio with one server, but the highest with three.
+        object[] rounds = [.. Enumerable.Range(1, 12).SelectMany(static call => Rounds(call, threeSilosUs: call == 1 ? 400 : 8))];
+
+        string[] lines = FigureTables.Calls([JsonSerializer.SerializeToElement(new { rounds })]).ToString().Split('\n');
+
+        Assert.Equal("| 1 | 2 | 2 | 400 | 4 | 1.00 | 100.00 | 10.00 | 3.00 |", lines[2]);
+        Assert.Equal("| 12 | 24 | 2 | 8 | 4 | 12.00 | 2.00 | 10.00 | 3.00 |", lines[3]);
+        Assert.StartsWith("| 4 | ", lines[11]);
+        Assert.Equal(["", "The median ratio of all 12 calls is 6.5 with one server, and 2 with three."], lines[12..]);
+        Assert.Throws<InvalidDataException>(() => FigureTables.Calls([JsonSerializer.SerializeToElement(new { rounds = rounds[..2] })]));
+
+        static object[] Rounds(int call, int threeSilosUs) =>
+        [
+            new { call, server = "grid", servers = 1, scale = 1, cpuUs = 2 * call },
+            new { call, server = "valkey", servers = 1, scale = 1, cpuUs = 2 },
+            new { call, server = "grid", servers = 1, scale = 10, cpuUs = 20 * call },
+            new { call, server = "valkey", servers = 1, scale = 10, cpuUs = 6 },
+            new { call, server = "grid", servers = 3, scale = 1, cpuUs = threeSilosUs },
+            new { call, server = "valkey", servers = 3, scale = 1, cpuUs = 4 },
+        ];
+    }
+
+    [Fact]
     public void Memory_rows_combine_the_runs_of_one_type()
     {
         string table = FigureTables.Memory([Run(3), Run(1), Run(2)]).ToString();

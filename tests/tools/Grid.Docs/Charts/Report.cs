@@ -53,6 +53,12 @@ internal sealed record Report(IReadOnlyList<Row> Rows, IReadOnlyDictionary<strin
         double.Parse(value.ToString("G3", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture)
             .ToString("#,0.##", CultureInfo.InvariantCulture);
 
+    /// <summary>Returns the median. Of two middle values, it returns the mean.</summary>
+    /// <exception cref="InvalidDataException">There are no values.</exception>
+    public static double Median(IEnumerable<double> values) => values.Order().ToArray() is [_, ..] sorted
+        ? (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2
+        : throw new InvalidDataException("The reports lack a measurement. Run the benchmark again.");
+
     /// <summary>Returns the text with its first letter in upper case.</summary>
     public static string Capitalize(string text) => char.ToUpperInvariant(text[0]) + text[1..];
 

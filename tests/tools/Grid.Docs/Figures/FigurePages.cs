@@ -27,6 +27,7 @@ internal static class FigurePages
         ("grains", "grains", FigureTables.Grains),
         ("peak", "peak", FigureTables.Peak),
         ("same-client", "same-client", FigureTables.SameClient),
+        ("calls", "calls", FigureTables.Calls),
         ("failover", "failover", FigureTables.Failover),
         ("memory", "memory", FigureTables.Memory),
         ("restore", "restore", FigureTables.Restore),

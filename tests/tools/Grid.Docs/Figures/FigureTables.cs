@@ -175,6 +175,40 @@ internal static class FigureTables
         return table;
     }
 
+    /// <summary>Shows the calls with the highest ratio to Valkey at their usual size, with either number of servers.</summary>
+    public static Table<JsonElement> Calls(JsonElement[] reports)
+    {
+        const int ShownCalls = 10;
+        JsonElement[] rounds = reports.Single().Items("rounds");
+        string[] calls = [.. rounds.Select(static round => round.Text("call")).Distinct()];
+        Table<JsonElement> table = new(
+            "CPU per call, µs, no TLS",
+            ("Grid, one silo", Rounds("grid", servers: 1)),
+            ("Valkey, one server", Rounds("valkey", servers: 1)),
+            ("Grid, three silos", Rounds("grid", servers: 3)),
+            ("Valkey, three servers", Rounds("valkey", servers: 3)),
+            ("", Rounds("grid", servers: 1, scale: 10)),
+            ("", Rounds("valkey", servers: 1, scale: 10)))
+        {
+            HiddenColumns = 2,
+            Ratios = [("Grid / Valkey, one", 0, 1), ("Grid / Valkey, three", 2, 3), ("Growth, Grid", 4, 0), ("Growth, Valkey", 5, 1)],
+            Note = $"The median ratio of all {calls.Length} calls is {MedianRatio(1)} with one server, and {MedianRatio(3)} with three.",
+        };
+        foreach (string call in calls.OrderByDescending(call => Math.Max(Ratio(call, 1), Ratio(call, 3))).Take(ShownCalls))
+            table.Add(call, static round => round.Number("cpuUs"), round => round.Text("call") == call);
+        return table;
+
+        IEnumerable<JsonElement> Rounds(string server, int servers, int scale = 1) =>
+            rounds.Of(server).Where(round => round.Number("servers") == servers && round.Number("scale") == scale);
+
+        double Cost(string server, string call, int servers) =>
+            Report.Median(Rounds(server, servers).Where(round => round.Text("call") == call).Select(static round => round.Number("cpuUs")));
+
+        double Ratio(string call, int servers) => Cost("grid", call, servers) / Cost("valkey", call, servers);
+
+        string MedianRatio(int servers) => Report.Number(Report.Median(calls.Select(call => Ratio(call, servers))));
+    }
+
     public static Table<JsonElement> Failover(JsonElement[] reports)
     {
         ILookup<string, JsonElement> faults = reports.Single().Items().ToLookup(static run => run.Text("what").Split(' ')[0]);

@@ -13,6 +13,12 @@ internal sealed class Table<T>(string setup, params (string Heading, IEnumerable
     /// <summary>Further columns, which divide the median of one column by that of another.</summary>
     public (string Heading, int Dividend, int Divisor)[] Ratios { get; init; } = [];
 
+    /// <summary>The number of columns at the end that are not shown, because only the ratios use them.</summary>
+    public int HiddenColumns { get; init; }
+
+    /// <summary>A paragraph below the table, or null.</summary>
+    public string? Note { get; init; }
+
     /// <summary>Adds a row. The cell of a product without such runs is empty.</summary>
     /// <param name="label">The figure and its unit.</param>
     /// <param name="figure">Returns the figure of a run.</param>
@@ -24,13 +30,15 @@ internal sealed class Table<T>(string setup, params (string Heading, IEnumerable
         if (cells.All(static cell => cell.Length == 0))
             throw new InvalidDataException($"The reports have no result for '{label}'.");
         IEnumerable<string> ratios = Ratios.Select(ratio => Divide(cells[ratio.Dividend], cells[ratio.Divisor]));
-        _rows.Add(Line([label, .. cells.Select(Summarize), .. ratios]));
+        _rows.Add(Line([label, .. cells.SkipLast(HiddenColumns).Select(Summarize), .. ratios]));
     }
 
     public override string ToString()
     {
-        string[] headings = [setup, .. columns.Select(static column => column.Heading), .. Ratios.Select(static ratio => ratio.Heading)];
-        return string.Join('\n', [Line(headings), Line(headings.Select(static _ => "---")), .. _rows]);
+        IEnumerable<string> products = columns.SkipLast(HiddenColumns).Select(static column => column.Heading);
+        string[] headings = [setup, .. products, .. Ratios.Select(static ratio => ratio.Heading)];
+        string table = string.Join('\n', [Line(headings), Line(headings.Select(static _ => "---")), .. _rows]);
+        return Note is null ? table : $"{table}\n\n{Note}";
     }
 
     private static string Summarize(double[] sorted)
@@ -39,14 +47,13 @@ internal sealed class Table<T>(string setup, params (string Heading, IEnumerable
             return "";
         string lowest = Report.Number(sorted[0]);
         string highest = Report.Number(sorted[^1]);
-        return lowest == highest ? lowest : $"{Report.Number(Median(sorted))} ({lowest}–{highest})";
+        return lowest == highest ? lowest : $"{Report.Number(Report.Median(sorted))} ({lowest}–{highest})";
     }
 
-    private static string Divide(double[] dividend, double[] divisor) => dividend.Length > 0 && divisor.Length > 0 && Median(divisor) > 0
-        ? FormattableString.Invariant($"{Median(dividend) / Median(divisor):0.00}")
-        : "";
-
-    private static double Median(double[] sorted) => (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
+    private static string Divide(double[] dividend, double[] divisor) =>
+        dividend.Length > 0 && divisor.Length > 0 && Report.Median(divisor) > 0
+            ? FormattableString.Invariant($"{Report.Median(dividend) / Report.Median(divisor):0.00}")
+            : "";
 
     private static string Line(IEnumerable<string> cells) => $"| {string.Join(" | ", cells)} |";
 }
