@@ -20,16 +20,32 @@ public sealed partial class Keyspace
     /// <remarks>Do not call this while the store is loading a snapshot.</remarks>
     internal void SetIndexes(IReadOnlyList<IndexDefinition> definitions)
     {
-        SecondaryIndex[] old = Indexes;
-        if (old.Length == definitions.Count && old.Select(static index => index.Definition).SequenceEqual(definitions))
-            return;
-        SecondaryIndex[] indexes =
-            [.. definitions.Select(definition => Array.Find(old, index => index.Definition.Equals(definition)) ?? _store.CreateIndex(definition))];
-        foreach (SecondaryIndex dropped in old.Except(indexes))
-            dropped.Reset(isReady: false);
-        _indexes = indexes.Length == 0 ? null : new IndexSet(this, _store.CreateOpenCollection(), indexes);
+        if (!HasIndexes(definitions))
+            ReplaceIndexes(definitions);
     }
 
     /// <inheritdoc cref="IndexSet.Build"/>
     internal bool BuildIndexes(int maxEntries) => _indexes?.Build(maxEntries) ?? false;
+
+    /// <summary>Compares without allocating, because each slice of a build checks every keyspace.</summary>
+    private bool HasIndexes(IReadOnlyList<IndexDefinition> definitions)
+    {
+        SecondaryIndex[] indexes = Indexes;
+        bool areEqual = indexes.Length == definitions.Count;
+        for (int i = 0; areEqual && i < indexes.Length; i++)
+            areEqual = indexes[i].Definition.Equals(definitions[i]);
+        return areEqual;
+    }
+
+    private void ReplaceIndexes(IReadOnlyList<IndexDefinition> definitions)
+    {
+        SecondaryIndex[] old = Indexes;
+        SecondaryIndex[] indexes =
+        [
+            .. definitions.Select(wanted => Array.Find(old, index => index.Definition.Equals(wanted)) ?? _store.CreateIndex(wanted)),
+        ];
+        foreach (SecondaryIndex dropped in old.Except(indexes))
+            dropped.Reset(isReady: false);
+        _indexes = indexes.Length == 0 ? null : new IndexSet(this, _store.CreateOpenCollection(), indexes);
+    }
 }

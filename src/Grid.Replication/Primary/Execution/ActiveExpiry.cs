@@ -24,7 +24,7 @@ internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, En
             keyspace.Data.FindIdle(now.MonotonicMs, now.UnixMs, this);
         foreach ((Keyspace data, byte[] key, bool isWhole) in _found)
         {
-            if (keyspaces.All.FirstOrDefault(keyspace => keyspace.Data == data) is not { } keyspace)
+            if (keyspaces.Find(data.Name) is not { } keyspace || keyspace.Data != data)
                 continue;
             bool hadMemory = isWhole
                 ? entries.AppendExpired(keyspace, key, KeyHash.Compute(key), now) != PrimaryTerm.NoMemory
