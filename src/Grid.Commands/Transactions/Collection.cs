@@ -56,6 +56,9 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     /// <summary>An estimate of the bytes that the edits add.</summary>
     internal long Growth { get; private set; }
 
+    /// <summary>The memory in which item keys can be built.</summary>
+    internal Scratch Scratch => transaction.Scratch;
+
     private int MaxKeyBytes => _type switch
     {
         EntryType.Stream => Item.MaxKeyBytes,

@@ -28,6 +28,8 @@ internal sealed partial class Entry
     /// <summary>The shard of the key, or <see cref="ThisShard"/>.</summary>
     public int Shard => _remote?.Shard ?? ThisShard;
 
+    internal Transaction Owner => transaction;
+
     /// <inheritdoc cref="_remote"/>
     internal RemoteEntry? Remote => _remote;
 

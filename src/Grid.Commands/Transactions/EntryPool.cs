@@ -11,12 +11,14 @@ internal sealed class EntryPool
 
     public Entry Rent(Transaction owner) => _closed.TryPop(out Entry? entry) ? entry : new Entry(owner);
 
-    /// <summary>Closes an entry. The caller must not use it again.</summary>
-    public void Return(Entry entry)
+    /// <summary>Closes an entry. The caller must not use it again if the pool has kept it.</summary>
+    /// <returns>Whether the pool has kept it.</returns>
+    public bool Return(Entry entry)
     {
         bool isReused = _closed.Count < Capacity;
         entry.Close(isReused);
         if (isReused)
             _closed.Push(entry);
+        return isReused;
     }
 }

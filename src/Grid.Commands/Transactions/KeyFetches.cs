@@ -181,7 +181,8 @@ internal static class KeyFetches
         if (!isKnown && TakesUnrequested(request, reply))
             WriteLikelyItems(items, type, limits, reply);
         SpanReader requests = new(request.ItemRequests);
-        int neighbors = request.ItemRequestCount <= MaxRequestsWithNeighbors ? NeighborItems / 2 : 1;
+        int newRequests = request.ItemRequestCount - (isKnown ? request.AnsweredCount : 0);
+        int neighbors = newRequests <= MaxRequestsWithNeighbors ? NeighborItems / 2 : 1;
         int count = request.Flags.HasFlag(FetchFlags.WantsRanges) ? 0 : request.ItemRequestCount;
         for (int index = 0; index < count && reply.Length < limits.ReplyBytes; index++)
         {
@@ -191,6 +192,8 @@ internal static class KeyFetches
             if (!isSearch)
             {
                 WriteItems(items, start, end, limits, reply);
+                if (type == EntryType.SortedSet && request.Current.IsWritten)
+                    WriteMemberItems(items, start, end, limits, reply);
                 continue;
             }
 
@@ -213,9 +216,26 @@ internal static class KeyFetches
         }
 
         WriteItems(items, 0, end, limits.Unrequested, reply);
+        long lowest = items.Count / 2;
         if (type == EntryType.SortedSet)
-            WriteItems(items, (items.Count / 2) - 1, (items.Count / 2) + NeighborItems, limits.Unrequested, reply);
+            WriteItems(items, lowest - 1, lowest + NeighborItems, limits.Unrequested, reply);
         WriteItems(items, items.Count - end, items.Count, limits.Unrequested, reply);
+        if (type != EntryType.SortedSet)
+            return;
+        WriteMemberItems(items, lowest, lowest + NeighborItems, limits, reply);
+        WriteMemberItems(items, items.Count - end, items.Count, limits, reply);
+    }
+
+    /// <summary>Writes the member items of a sorted set's score items in a range, because a call needs both to change a member.</summary>
+    private static void WriteMemberItems(Collection items, long start, long end, ItemLimits limits, PooledBuffer reply)
+    {
+        Scratch scratch = items.Scratch;
+        for (long rank = Math.Max(items.Count / 2, start); rank < Math.Min(end, items.Count) && reply.Length < limits.ReplyBytes; rank++)
+        {
+            ReadOnlySpan<byte> member = items.MemberAt(rank, out _);
+            items.Find(SortedSetLayout.MemberKey(scratch.Key(SortedSetLayout.MemberPrefixBytes + member.Length), member), out long other);
+            WriteItems(items, other, other + 1, limits, reply);
+        }
     }
 
     private static void WriteItems(Collection items, long start, long end, ItemLimits limits, PooledBuffer reply)

@@ -63,5 +63,6 @@ internal sealed partial class RemoteEntry
         _requests.Clear();
         _answeredRequests = 0;
         _sentRequests = 0;
+        _lastRange = -1;
     }
 }

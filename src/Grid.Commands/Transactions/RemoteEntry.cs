@@ -22,6 +22,9 @@ internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte
     private int _answeredRequests;
     private int _sentRequests;
     private int _omittedRequests;
+
+    /// <summary>The index of the last request for a range of ranks, if it is not below <see cref="_sentRequests"/>.</summary>
+    private int _lastRange = -1;
     private bool _repeatsAllRequests;
     private bool _wantsValue;
     private bool _mayNeedContents;
@@ -87,6 +90,9 @@ internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte
     /// <summary>Whether a call that can't write reads the entry.</summary>
     public bool IsReadOnly => view.IsReadOnly;
 
+    /// <summary>Whether the call may fetch items that it is not known to need. A group must not copy a large entry.</summary>
+    public bool MayReadAhead => view is { Group: null, HasRoomForGuesses: true };
+
     /// <summary>Whether the next fetch includes the entry.</summary>
     public bool IsWanted { get; set; }
 
@@ -101,6 +107,9 @@ internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte
 
     /// <summary>The entry in the running evaluation, or null.</summary>
     public Entry? Opened { get; set; }
+
+    /// <summary>The closed entry of an earlier evaluation, if its pool was full. The next evaluation reuses it.</summary>
+    public Entry? Closed { get; set; }
 
     public RemoteEntry? NextWithSameHash { get; set; }
 
@@ -143,7 +152,17 @@ internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte
     {
         GuardGroup(missesValue: false);
         view.Miss(this);
-        AddRequest(new ItemRequest(0, 0, itemKey.ToArray()));
+
+        // A loop that is stuck on a guess repeats its search.
+        if (_requests.Count == _sentRequests || _requests[^1].Key is not { } last || !itemKey.SequenceEqual(last))
+            AddRequest(new ItemRequest(0, 0, itemKey.ToArray()));
+    }
+
+    /// <summary>Makes the next fetch include a range of ranks. The call must have missed an item.</summary>
+    public void RequestRanks(long start, long end)
+    {
+        _lastRange = _requests.Count;
+        _requests.Add(new ItemRequest(start, end, null));
     }
 
     /// <summary>Reports a miss of an item within a range of ranks that are all missing.</summary>
@@ -151,21 +170,21 @@ internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte
     {
         view.Miss(this);
         view.CountGuess();
+        if (_lastRange >= _sentRequests && _requests[_lastRange] is var last && rank >= last.Start - 1 && rank <= last.End)
+        {
+            _requests[_lastRange] = new ItemRequest(Math.Min(last.Start, rank), Math.Max(last.End, rank + 1), null);
+            return;
+        }
+
+        // The guess can end the command, so the first miss, and the first after a search, takes its neighbors too.
+        int margin = 0;
         if (_requests.Count == _sentRequests || _requests[^1].Key is not null)
         {
-            // The guess can end the command, so the first miss takes its neighbors too.
-            int margin = view.Reach / 128;
-            _requests.Add(new ItemRequest(Math.Max(gapStart, rank - margin), Math.Min(gapEnd, rank + 1 + margin), null));
+            margin = view.Reach / 128;
             view.Widen();
         }
-        else if (_requests[^1] is var last && rank >= last.Start - 1 && rank <= last.End)
-        {
-            _requests[^1] = new ItemRequest(Math.Min(last.Start, rank), Math.Max(last.End, rank + 1), null);
-        }
-        else
-        {
-            _requests.Add(new ItemRequest(rank, rank + 1, null));
-        }
+
+        RequestRanks(Math.Max(gapStart, rank - margin), Math.Min(gapEnd, rank + 1 + margin));
     }
 
     /// <summary>Makes the next fetch update the entry and everything that the call has read of it.</summary>

@@ -12,8 +12,24 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
     /// <summary>The number of new items up to which inserting each is cheaper than sorting all.</summary>
     private const int MaxInsertedItems = 16;
 
+    /// <summary>A search that misses within this many ranks of the last read item continues a walk.</summary>
+    private const int MaxStride = 16;
+
+    /// <summary>The rounds after which a call reads ahead of a walk, and those after which it may fetch all items.</summary>
+    private const int RoundsBeforeWalk = 2;
+    private const int RoundsBeforeWhole = 8;
+
+    /// <summary>The largest average size of items that are fetched before they are missed.</summary>
+    private const int MaxReadAheadItemBytes = 4 << 10;
+    private const int MaxWholeBytes = 16 << 20;
+
     /// <summary>In the order of their ranks, and so of their keys.</summary>
     private readonly List<FetchedItem> _items = [];
+    private long _lastReadRank;
+    private long _reads;
+    private long _readsBeforeRound;
+    private int _rounds;
+    private bool _hasMissedInRound;
 
     /// <summary>The number of items in the collection.</summary>
     public long Count => count;
@@ -28,12 +44,16 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
         int index = IndexOf(rank);
         bool isListed = index < _items.Count && _items[index].Rank == rank;
         if (isListed && _items[index].HasValue)
+        {
+            NoteRead(rank);
             return _items[index].Item;
+        }
 
         // A large value is fetched without neighbors. Elsewhere, the nearest item is the most likely to have the layout of the missing one.
         (long start, long end) = isListed ? (rank, rank + 1) : GapBefore(index);
         entry.GuardGroup(missesValue: isListed);
         entry.MissRank(rank, start, end);
+        ReadAhead(start, end, isSearch: false);
         bool takesPrevious = !isListed && index > 0 && (index == _items.Count || rank - start < end - rank);
         return _items.Count == 0 ? default : _items[takesPrevious ? index - 1 : index].Item;
     }
@@ -48,6 +68,7 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
             if (order == 0)
             {
                 rank = _items[middle].Rank;
+                NoteRead(rank);
                 return true;
             }
 
@@ -55,8 +76,14 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
         }
 
         (rank, long end) = GapBefore(low);
-        if (rank != end)
-            entry.MissKey(key);
+        if (rank == end)
+        {
+            NoteRead(rank);
+            return false;
+        }
+
+        entry.MissKey(key);
+        ReadAhead(rank, end, isSearch: true);
         return false;
     }
 
@@ -65,6 +92,9 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
     {
         bool isOrdered = true;
         int added = 0;
+        _rounds++;
+        _readsBeforeRound = _reads;
+        _hasMissedInRound = false;
         FetchedBytes -= reader.Position;
         for (long tag; (tag = reader.ReadVarLong()) != 0;)
         {
@@ -84,6 +114,37 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
         FetchedBytes += reader.Position;
         if (!isOrdered)
             SortAndRemoveDuplicates();
+    }
+
+    private void NoteRead(long rank)
+    {
+        _lastReadRank = rank;
+        _reads++;
+    }
+
+    /// <summary>Requests more items at a round's first miss, for a loop that no guess keeps going. Their number follows its reads.</summary>
+    private void ReadAhead(long gapStart, long gapEnd, bool isSearch)
+    {
+        bool isFirst = !_hasMissedInRound;
+        _hasMissedInRound = true;
+        if (!isFirst || _rounds < RoundsBeforeWalk || !entry.MayReadAhead || entry.StoredBytes > count * MaxReadAheadItemBytes)
+            return;
+        long length = MaxStride + _reads - _readsBeforeRound;
+        if (_rounds >= RoundsBeforeWhole && _reads >= count && entry.StoredBytes <= MaxWholeBytes)
+            RequestGaps();
+        else if (isSearch && gapStart - _lastReadRank is >= 0 and <= MaxStride)
+            entry.RequestRanks(gapStart, Math.Min(gapEnd, gapStart + length));
+        else if (isSearch && _lastReadRank - gapEnd is >= 0 and <= MaxStride)
+            entry.RequestRanks(Math.Max(gapStart, gapEnd - length), gapEnd);
+    }
+
+    private void RequestGaps()
+    {
+        for (int index = 0; index <= _items.Count; index++)
+        {
+            if (GapBefore(index) is var (start, end) && start < end)
+                entry.RequestRanks(start, end);
+        }
     }
 
     /// <summary>Returns the index of the first item whose rank is not less than <paramref name="rank"/>.</summary>

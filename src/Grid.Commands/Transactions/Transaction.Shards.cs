@@ -126,7 +126,8 @@ internal sealed partial class Transaction
         }
 
         DemandRoomForKey();
-        Entry entry = _pool.Rent(this);
+        Entry entry = remote.Closed is { } closed && closed.Owner == this ? closed : _pool.Rent(this);
+        remote.Closed = null;
         entry.Open(remote);
         _remoteEntries.Add(entry);
         return entry;
@@ -145,7 +146,12 @@ internal sealed partial class Transaction
     private void EndRemote()
     {
         foreach (Entry entry in _remoteEntries)
-            _pool.Return(entry);
+        {
+            RemoteEntry remote = entry.Remote!;
+            if (!_pool.Return(entry))
+                remote.Closed = entry;
+        }
+
         if (_remoteEntries.Count > EntryPool.Capacity)
             _remoteEntries = [];
         _remoteEntries.Clear();
