@@ -16,7 +16,7 @@ public sealed class GridProcedureReference<TArgument, TResult>
     /// <param name="keys">
     /// Returns at least one key that a call with an argument uses in the caller's keyspace. The call runs on the primary of one of them, and
     /// keeps its order with the client's other calls on all of them. The procedure can also use other keys, but each one on another shard
-    /// makes it run again. A silo can call this function too, to fetch the keys together.
+    /// costs a round trip. A silo can call this function too, to fetch the keys together.
     /// </param>
     public GridProcedureReference(string name, Func<TArgument, GridKey[]> keys)
     {

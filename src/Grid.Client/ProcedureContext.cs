@@ -8,7 +8,8 @@ namespace Grid.Client;
 /// Every operation completes synchronously and sees the call's earlier writes. The context and its collections throw
 /// <see cref="InvalidOperationException"/> on another thread or after the procedure has returned. Collections ignore
 /// <see cref="CallOptions"/>, and cannot wait. An exceeded limit fails the call, even if the procedure catches the exception. A key
-/// that has yet to be fetched from another shard throws too, and the procedure then runs again.
+/// that has yet to be fetched from another shard throws too, and the procedure then runs again. A run that only serves to find such keys
+/// can miss its earlier writes, and its result is discarded.
 /// </remarks>
 public sealed class ProcedureContext
 {

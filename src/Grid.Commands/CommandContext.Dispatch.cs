@@ -11,6 +11,9 @@ internal sealed partial class CommandContext
     private const int MaxDepth = 5;
     private const int MaxRetainedArguments = 1024;
 
+    /// <summary>A call with this many arguments would outlast its time slice, so it does not start on a shared thread.</summary>
+    private const int LongCallArguments = 4096;
+
     /// <summary>The work that any command counts as.</summary>
     private const int StepsPerCommand = 16;
 
@@ -29,13 +32,14 @@ internal sealed partial class CommandContext
             CommandArguments arguments = CommandArguments.Parse(command, ranges);
             CommandSpec spec = Admit(keyspace, arguments);
             (Keyspace, Reply) = (keyspace, reply);
-            Invoke(spec, arguments);
+            if (arguments.Count < LongCallArguments || !YieldIfShared())
+                Invoke(spec, arguments);
         }
         finally
         {
             (Keyspace, Reply) = (outerKeyspace, outerReply);
             _depth--;
-            if (ranges.Capacity > MaxRetainedArguments)
+            if (ranges.Capacity > MaxRetainedArguments && !HasYielded)
                 _arguments[_depth] = null;
         }
     }
@@ -70,7 +74,8 @@ internal sealed partial class CommandContext
         _depth++;
         try
         {
-            transaction.Remote!.Scouts.TryAdvance(scout);
+            if (!scout.CanBlock || !YieldIfShared())
+                transaction.Remote!.Scouts.TryAdvance(scout);
         }
         finally
         {

@@ -91,7 +91,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             using CallMemory.Scope memory = _memory.Begin(transaction.IsReplay ? null : call.Host.Memory);
             transaction.Events = transaction.NeedsEvents ? new EventRecorder() : null;
             transaction.Remote?.BeginEvaluation();
-            if (transaction.Remote?.Scouts.TakeScout() is { } scout)
+            if (transaction.Remote?.Scouts.FindScout() is { } scout)
                 Resume(scout);
             else if (call.IsSequence)
                 CallSequence(command, reply);

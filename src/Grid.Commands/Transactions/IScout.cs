@@ -7,7 +7,15 @@ namespace Grid.Commands.Transactions;
 /// </remarks>
 internal interface IScout
 {
+    /// <summary>Whether a step runs code that Grid can't interrupt, so that it must not use a shared thread.</summary>
+    bool CanBlock => false;
+
     /// <summary>Runs until the next miss.</summary>
     /// <returns>False if the scout has ended.</returns>
     bool TryAdvance();
+
+    /// <summary>Reports that no further step follows. A call that fails doesn't report it.</summary>
+    void Abandon()
+    {
+    }
 }

@@ -180,6 +180,7 @@ internal sealed class RemoteView(ulong seed)
         _requested.Clear();
         _wanted.Clear();
         _wanted.AddRange(_entries);
+        Scouts.AbandonScout();
         Scouts = new ScoutSchedule();
         (_fetchedBytes, Reach, _needsMoreReach) = (0, InitialReach, false);
         foreach (RemoteEntry entry in _entries)

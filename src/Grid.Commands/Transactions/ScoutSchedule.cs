@@ -36,12 +36,18 @@ internal sealed class ScoutSchedule
 
     public void BeginEvaluation() => IsScouting = false;
 
-    /// <summary>Returns the waiting scout if it has a round left. It is forgotten unless it advances.</summary>
-    public IScout? TakeScout()
+    /// <summary>Returns the waiting scout if it has a round left. Otherwise it is abandoned.</summary>
+    public IScout? FindScout()
     {
-        IScout? scout = _scoutRounds < _allowedRounds ? _scout : null;
+        if (_scoutRounds >= _allowedRounds)
+            AbandonScout();
+        return _scout;
+    }
+
+    public void AbandonScout()
+    {
+        _scout?.Abandon();
         _scout = null;
-        return scout;
     }
 
     /// <summary>Runs a step of a scout, which makes the evaluation void.</summary>
@@ -49,8 +55,17 @@ internal sealed class ScoutSchedule
     public bool TryAdvance(IScout scout)
     {
         IsScouting = true;
-        _scout = scout.TryAdvance() ? scout : null;
-        return _scout is not null;
+        _scout = scout;
+        bool isWaiting = false;
+        try
+        {
+            return isWaiting = scout.TryAdvance();
+        }
+        finally
+        {
+            if (!isWaiting)
+                AbandonScout();
+        }
     }
 
     /// <summary>Reports an evaluation that has not yielded its thread.</summary>

@@ -83,6 +83,8 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
             return;
         GridKey key = new(context.Open(arguments[2]).Key);
         GridOptions options = settings.Current;
+        if (context.Transaction.Remote is { Scouts.WantsScout: true } && TryScout(context, installed, key, arguments[3].ToArray()))
+            return;
         (ReusableBuffer replies, ReusableBuffer result) = _buffers ?? (new(), new());
         _buffers = null;
         ProcedureCall call = new(context, options, replies.Buffer);
@@ -104,6 +106,26 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
             long elapsedMs = (long)Stopwatch.GetElapsedTime(started).TotalMilliseconds;
             if (options.SlowProcedureMs > 0 && elapsedMs >= options.SlowProcedureMs && ShouldLog(installed.Procedure.Name, isSlow: true))
                 LogSlowProcedure(installed.Procedure.Name, elapsedMs, context.Keyspace);
+        }
+    }
+
+    /// <summary>Runs the first step of a scout in place of the procedure.</summary>
+    /// <returns>False if no scout could be started.</returns>
+    /// <exception cref="CommandException">The scout waits for a fetch.</exception>
+    private bool TryScout(CommandContext context, InstalledProcedure installed, GridKey key, byte[] argument)
+    {
+        string keyspace = context.Keyspace;
+        if (ProcedureScout.TryStart(context, settings.Current, RunProcedure) is not { } scout)
+            return false;
+        if (context.Transaction.Remote!.Scouts.TryAdvance(scout))
+            throw CommandException.NotFetched();
+        context.Reply.Null();
+        return true;
+
+        void RunProcedure(IProcedureCall call)
+        {
+            ProcedureContext procedureContext = new(new ShardChannel(call, keyspace, installed.Serializer, Guard), key);
+            installed.Procedure.Run(procedureContext, argument, PooledBuffer.Rent(capacity: 1));
         }
     }
 

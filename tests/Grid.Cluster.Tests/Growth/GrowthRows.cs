@@ -119,6 +119,12 @@ internal static class GrowthRows
             rig.Grid.AddProcedure(new IncrementAll());
             return async () => await rig.Keys.CallAsync(IncrementAll.Reference, keys);
         }),
+        new("increment undeclared keys in a procedure", 50, Linear, static async (rig, size) =>
+        {
+            await rig.FillAsync(size);
+            rig.Grid.AddProcedure(new IncrementNumbered());
+            return async () => await rig.Keys.CallAsync<int, long>(nameof(IncrementNumbered), "total", size);
+        }),
         new("take a lock among held ones", 20, Constant, static async (rig, size) =>
         {
             foreach (string name in Names(size))
