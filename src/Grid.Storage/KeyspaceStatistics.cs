@@ -1,3 +1,5 @@
+using Grid.Formats.Operations;
+
 namespace Grid.Storage;
 
 /// <summary>The sizes and counters of a keyspace. Counters start at zero when the copy is created.</summary>
@@ -42,4 +44,7 @@ public readonly record struct KeyspaceStatistics
 
     /// <summary>The number of records moved by compaction.</summary>
     public long Moved { get; init; }
+
+    /// <summary>Returns the part that clients receive.</summary>
+    internal KeyspaceCounts ToCounts() => new(Entries, KeyBytes, ValueBytes, MemoryBytes, EntriesWithExpiry, Hits, Misses, Expired);
 }

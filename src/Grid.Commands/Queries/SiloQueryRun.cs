@@ -1,6 +1,8 @@
 using Grid.Commands.Transactions;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
+using Grid.Formats.Collections;
+using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Storage;
 
@@ -53,6 +55,8 @@ internal sealed class SiloQueryRun
     /// <param name="clockMs">The time that determines which entries have expired.</param>
     public static SiloResult Execute(SiloQuery request, IQueriedShards shards, long clockMs)
     {
+        if (request.AsksForStatistics)
+            return SumStatistics(request, shards);
         try
         {
             using CallMemory.Scope memory = new CallMemory().Begin(CallMemoryPool.OfProcess);
@@ -69,6 +73,28 @@ internal sealed class SiloQueryRun
         {
             return request.Decline();
         }
+    }
+
+    private static SiloResult SumStatistics(SiloQuery request, IQueriedShards shards)
+    {
+        KeyspaceCounts total = default;
+        foreach (int shard in request.Shards)
+        {
+            if (shards.TryEnter(shard) is not { } store)
+                return request.Decline();
+            try
+            {
+                total += store.Find(request.Keyspace)?.Statistics.ToCounts() ?? default;
+            }
+            finally
+            {
+                shards.Exit();
+            }
+        }
+
+        byte[] body = new byte[KeyspaceCounts.Length];
+        total.Write(body);
+        return new SiloResult([], [new QueryRow(Position: [], Key: [], Version: 0, EntryType.String, body)]);
     }
 
     private SiloResult Merge()

@@ -53,7 +53,8 @@ internal sealed class QueryExecutor(
         if (result.Declined.Count < query.Shards.Count)
         {
             BatchTally tally = new(arrivedAt);
-            tally.Add(new BatchTally.Group(meter.TallyOf(query.Keyspace), OperationKind.ReadCommand, OperationStatus.Ok, 1));
+            OperationKind kind = query.AsksForStatistics ? OperationKind.Statistics : OperationKind.ReadCommand;
+            tally.Add(new BatchTally.Group(meter.TallyOf(query.Keyspace), kind, OperationStatus.Ok, 1));
             meter.Count(tally, BatchStatus.Ok);
         }
 

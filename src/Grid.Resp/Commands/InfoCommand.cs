@@ -223,7 +223,7 @@ internal static class InfoCommand
             return default;
         try
         {
-            return await session.Server.Data.GetKeyspace(keyspace).GetStatisticsAsync(Counting).ConfigureAwait(false);
+            return await DirectCount.ReadAsync(session.Server.Data.GetKeyspace(keyspace), Counting).ConfigureAwait(false);
         }
         catch (GridException)
         {

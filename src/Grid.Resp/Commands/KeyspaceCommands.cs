@@ -162,7 +162,7 @@ internal static class KeyspaceCommands
     {
         CheckCount(session, session.State.Keyspace, request.Arguments);
         reply.Integer(session.ReportsKeys()
-            ? (await session.Server.Data.GetKeyspace(session.State.Keyspace).GetStatisticsAsync().ConfigureAwait(false)).Entries
+            ? (await DirectCount.ReadAsync(session.Server.Data.GetKeyspace(session.State.Keyspace)).ConfigureAwait(false)).Entries
             : 0);
     }
 }

@@ -85,6 +85,20 @@ public sealed class QueryExecutorTests : IDisposable
     }
 
     [Fact]
+    public void An_empty_query_sums_the_statistics_only_if_every_shard_is_committed()
+    {
+        for (int id = 0; id < 2000 * Shards; id++)
+            Put(id, points: id);
+        SiloQuery query = Request(new Query(Term.True)) with { Query = [] };
+        Assert.Equal(2000 * Shards, KeyspaceCounts.Read(Assert.Single(Send(query, mayQuery: true).Rows).Body).Entries);
+        Assert.Equal(query.Shards, Send(query, mayQuery: false).Declined);
+
+        _rigs[1].Copy.Applied = _rigs[1].Copy.CommittedSeen + 1;
+        Assert.Equal(query.Shards, Send(query, mayQuery: true).Declined);
+        Assert.DoesNotContain(_rigs, static rig => rig.Copy.Gate.IsHeldByCurrentThread);
+    }
+
+    [Fact]
     public void Large_shards_are_served_only_if_an_index_or_a_limit_keeps_the_work_small()
     {
         const int Entries = Shards * (SiloQueryRun.MaxVisits + 1);

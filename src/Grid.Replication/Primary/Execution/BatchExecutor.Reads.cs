@@ -112,15 +112,7 @@ internal sealed partial class BatchExecutor
         if (backing is not null && _term.Routing().IsFrozen(backing.Name))
             statistics = statistics with { Entries = Math.Max(statistics.Entries, backing.Unsaved.Count) };
         Span<byte> packed = stackalloc byte[KeyspaceCounts.Length];
-        new KeyspaceCounts(
-            statistics.Entries,
-            statistics.KeyBytes,
-            statistics.ValueBytes,
-            statistics.MemoryBytes,
-            statistics.EntriesWithExpiry,
-            statistics.Hits,
-            statistics.Misses,
-            statistics.Expired).Write(packed);
+        statistics.ToCounts().Write(packed);
         new OperationResult { HasValue = true, Value = packed }.Write(run.Reply);
     }
 
