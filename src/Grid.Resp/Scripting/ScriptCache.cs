@@ -13,6 +13,15 @@ internal sealed record CompiledScript(Prototype Code, bool IsReadOnly)
 {
     /// <summary>The name in the header, if the script is the code of a library.</summary>
     public string? LibraryName { get; init; }
+
+    /// <summary>The functions of a library that has run once, unless a call could change them.</summary>
+    public Dictionary<string, RegisteredFunction>? SharedFunctions { get; set; }
+
+    /// <summary>Whether the library has been found to have state, so that each call must run its code again.</summary>
+    public bool HasState { get; set; }
+
+    /// <summary>Whether the last run was too long for a shared thread. Threads race for it, which is harmless.</summary>
+    public bool IsLong { get; set; }
 }
 
 /// <summary>Compiles scripts, and keeps the recently used ones by their text or their SHA-1.</summary>

@@ -33,6 +33,9 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
         return {pcall = function(f, ...) return true, f(...) end, xpcall = function(f) return true, f() end}
         """;
 
+    /// <summary>A run of this length would have to start over on a worker, so the script's next run starts there.</summary>
+    private static readonly TimeSpan LongRun = TimeSpan.FromMilliseconds(2);
+
     [ThreadStatic]
     private static Sandbox? _sandbox;
 
@@ -70,8 +73,14 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
         Sandbox sandbox = Begin(call, ThreadSandbox);
         try
         {
-            (LuaValue function, LuaTable keyTable, LuaTable others) = Load(sandbox, source, arguments, keys, form);
+            CompiledScript script = Find(context, source, form);
+            if (script.IsLong && context.YieldIfShared())
+                return;
+            (LuaValue function, LuaTable keyTable, LuaTable others) = Load(sandbox, script, arguments, keys);
             LuaValue result = isFunction ? sandbox.Interpreter.Call(function, keyTable, others) : sandbox.Interpreter.Call(function);
+            bool isLong = sandbox.Budget.Elapsed >= LongRun;
+            if (script.IsLong != isLong)
+                script.IsLong = isLong;
             if (isFunction)
                 call.Library.CheckCounters();
             ScriptMessages.Write(context.Reply, call);
@@ -120,12 +129,14 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
         }
     }
 
+    private CompiledScript Find(CommandContext context, ReadOnlySpan<byte> source, ScriptForm form) =>
+        form == ScriptForm.Reference ? Fetches.Get(context, source) : _scripts.Get(source, isLibrary: form == ScriptForm.Library);
+
     /// <summary>Returns the function that a command runs, and its keys and other arguments.</summary>
-    private (LuaValue Function, LuaTable Keys, LuaTable Others) Load(
-        Sandbox sandbox, ReadOnlySpan<byte> source, CommandArguments arguments, int keys, ScriptForm form)
+    private static (LuaValue Function, LuaTable Keys, LuaTable Others) Load(
+        Sandbox sandbox, CompiledScript script, CommandArguments arguments, int keys)
     {
-        bool isFunction = form == ScriptForm.Library;
-        CompiledScript script = form == ScriptForm.Reference ? Fetches.Get(sandbox.Run.Context, source) : _scripts.Get(source, isFunction);
+        bool isFunction = script.LibraryName is not null;
         int count = isFunction ? arguments.Count - 1 : arguments.Count;
         (LuaTable keyTable, LuaTable others) = (ToTable(arguments, 0, keys), ToTable(arguments, keys, count - keys));
         sandbox.Run.CanWrite &= !script.IsReadOnly;
@@ -147,7 +158,7 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
             Prototype library = ScriptCompiler.TryCompile(ScoutLibrary, ScriptCompiler.ChunkName, out _)!;
             foreach ((LuaValue name, LuaValue replacement) in sandbox.Interpreter.Call(new Closure(library, [])).AsTable!.Pairs())
                 sandbox.Globals[name] = replacement;
-            (LuaValue function, LuaTable keyTable, LuaTable others) = Load(sandbox, source, arguments, keys, form);
+            (LuaValue function, LuaTable keyTable, LuaTable others) = Load(sandbox, Find(context, source, form), arguments, keys);
             if (function.Reference is Closure body)
                 call.Scout = new ScriptScout(sandbox, call, body, form == ScriptForm.Library ? [keyTable, others] : [], options(), time);
             return call.Scout;
@@ -163,16 +174,29 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
         }
     }
 
-    /// <summary>Runs the code of a library, and returns one of its functions. Nothing is kept between calls, which any thread can run.</summary>
+    /// <summary>Returns the functions of a library. Any thread can run a call, so only those without state are kept.</summary>
+    private static Dictionary<string, RegisteredFunction> FunctionsOf(Sandbox sandbox, CompiledScript library)
+    {
+        if (library.SharedFunctions is { } shared)
+            return shared;
+        Dictionary<string, RegisteredFunction> functions = FunctionRegistration.Load(sandbox, library.Code);
+        if (!library.HasState && LibraryState.IsAbsent(functions.Values))
+            library.SharedFunctions = functions;
+        else
+            library.HasState = true;
+        return functions;
+    }
+
     private static LuaValue FindFunction(Sandbox sandbox, CompiledScript library, string name)
     {
-        RegisteredFunction function = FunctionRegistration.Load(sandbox, library.Code).GetValueOrDefault(name)
+        RegisteredFunction function = FunctionsOf(sandbox, library).GetValueOrDefault(name)
             ?? throw new CommandException("ERR Function not found");
         bool writes = !function.Flags.Contains(RegisteredFunction.NoWrites);
         if (writes && !sandbox.Run.CanWrite)
             throw new CommandException("ERR Can not execute a script with write flag using *_ro command.");
         sandbox.Run.CanWrite = writes;
-        LibraryState.Mark(function.Callback);
+        if (library.HasState)
+            LibraryState.Mark(function.Callback);
         return function.Callback;
     }
 

@@ -3,7 +3,7 @@ using Grid.Resp.Scripting.Runtime;
 namespace Grid.Resp.Scripting.Libraries;
 
 /// <summary>Runs the code of a library, which can do nothing but compute and call <c>redis.register_function</c>.</summary>
-/// <remarks>As in Redis, the code sees no other library. It runs again before each call, so it must not depend on chance or the time.</remarks>
+/// <remarks>As in Redis, the code sees no other library. It can run before any call, so it must not depend on chance or the time.</remarks>
 internal static class FunctionRegistration
 {
     /// <summary>Returns the functions by their names, in which case does not matter.</summary>

@@ -4,18 +4,45 @@ namespace Grid.Resp.Scripting.Runtime;
 
 /// <summary>Detects a function that counts in the variables and tables that the code of its library has created.</summary>
 /// <remarks>
-/// Redis keeps changes to them until it restarts or fails over, but here each call starts with a new run of that code. That is harmless for
+/// Redis keeps changes to them until it restarts or fails over, but here each call starts with their initial values. That is harmless for
 /// a cache or a temporary value, but a counter would repeat its numbers. A counter is a variable or field whose first assignment in a call
 /// has the form <c>n = n + step</c>, and that does not have its initial value again when the call ends.
 /// </remarks>
 internal sealed class LibraryState
 {
+    /// <summary>The limit on the functions, variables and characters that are kept for a library without state.</summary>
+    private const int MaxSharedSize = 16 << 10;
+
     /// <summary>The key of an upvalue in <see cref="_assigned"/>.</summary>
     private static readonly LuaValue Variable = true;
 
     /// <summary>For each upvalue and table of the library, the set of keys that the call has assigned.</summary>
     private readonly Dictionary<object, LuaTable> _assigned = [];
     private readonly List<(object Owner, LuaValue Key, LuaValue Initial, int Line)> _counters = [];
+
+    /// <summary>Returns whether functions reach little data, and no table or variable that a call could change.</summary>
+    public static bool IsAbsent(IEnumerable<RegisteredFunction> functions)
+    {
+        HashSet<Closure> visited = [];
+        Stack<LuaValue> pending = new(functions.Select(static function => function.Callback));
+        long size = functions.Sum(static function => (long)function.Name.Length + (function.Description?.Length ?? 0));
+        while (pending.TryPop(out LuaValue value))
+        {
+            size += 1 + (value.AsString?.Length ?? 0);
+
+            // A function that is not written in Lua can be an iterator.
+            if (size > MaxSharedSize || value.AsTable is { IsReadOnly: false } || value.Reference is LuaFunction and not Closure)
+                return false;
+            if (value.Reference is not Closure closure || !visited.Add(closure))
+                continue;
+            if (closure.Upvalues.Length > 0 && AssignsUpvalues(closure.Prototype))
+                return false;
+            foreach (Upvalue variable in closure.Upvalues)
+                pending.Push(variable.Value);
+        }
+
+        return true;
+    }
 
     /// <summary>Marks everything that a function can reach before it starts.</summary>
     public static void Mark(LuaValue function)
@@ -67,6 +94,13 @@ internal sealed class LibraryState
                     $"Store the counter in a key, or set it before you add to it. script: on @user_function:{line}.");
             }
         }
+    }
+
+    private static bool AssignsUpvalues(Prototype function)
+    {
+        Sandbox.Current.Budget.Spend(function.Code.Length);
+        return Array.Exists(function.Code, static instruction => instruction.Operation == Operation.SetUpvalue)
+            || Array.Exists(function.Functions, AssignsUpvalues);
     }
 
     private static LuaValue ValueOf(object owner, LuaValue key) => owner is Upvalue variable ? variable.Value : ((LuaTable)owner)[key];

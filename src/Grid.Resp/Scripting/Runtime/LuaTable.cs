@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 
@@ -15,6 +16,7 @@ internal sealed class LuaTable
     private const int BytesPerElement = 16;
     private const int BytesPerNode = 40;
     private const int LargeSize = 256;
+    private const int MaxPooledElements = 1 << 15;
 
     private LuaValue[] _array = [];
     private Node[] _nodes = [];
@@ -246,7 +248,7 @@ internal sealed class LuaTable
 
         if (elements != oldArray.Length)
         {
-            _array = new LuaValue[elements];
+            _array = IsPooled(elements) ? ArrayPool<LuaValue>.Shared.Rent(elements) : new LuaValue[elements];
             LuaValues.Copy(oldArray.AsSpan(0, Math.Min(elements, oldArray.Length)), _array);
         }
 
@@ -271,7 +273,13 @@ internal sealed class LuaTable
             else
                 this[old.Key] = old.Value;
         }
+
+        if (oldArray != _array && IsPooled(oldArray.Length))
+            ArrayPool<LuaValue>.Shared.Return(oldArray, clearArray: true);
     }
+
+    /// <summary>A growing table passes through every power of two, for which the pool has arrays of exactly that length.</summary>
+    private static bool IsPooled(int elements) => elements is > LargeSize and <= MaxPooledElements && int.IsPow2(elements);
 
     private struct Node
     {

@@ -1,6 +1,6 @@
 namespace Grid.Resp.Scripting.Runtime;
 
-/// <summary>A function that the code of a library has registered. Its callback is valid only during that run.</summary>
+/// <summary>A function that the code of a library has registered. A callback with state serves only one call.</summary>
 internal sealed record RegisteredFunction(string Name, LuaValue Callback, string? Description, IReadOnlyList<string> Flags)
 {
     public const string NoWrites = "no-writes";
