@@ -23,14 +23,20 @@ internal static class HyperLogLog
     {
         const double Alpha = 0.7213475204444817, Count = Registers;
         Span<int> histogram = stackalloc int[64];
-        histogram.Clear();
-        foreach (byte value in registers)
-            histogram[value]++;
+        CountValues(registers, histogram);
         double sum = Count * Tau((Count - histogram[RunBits + 1]) / Count);
         for (int value = RunBits; value >= 1; value--)
             sum = (sum + histogram[value]) / 2;
         sum += Count * Sigma(histogram[0] / Count);
         return (long)Math.Round(Alpha * Count * Count / sum, MidpointRounding.AwayFromZero);
+    }
+
+    /// <summary>The registers have few distinct values, so a vectorized pass for each is faster than one scalar pass.</summary>
+    private static void CountValues(ReadOnlySpan<byte> registers, Span<int> histogram)
+    {
+        histogram.Clear();
+        for (int value = 0, left = registers.Length; left > 0; value++)
+            left -= histogram[value] = registers.Count((byte)value);
     }
 
     /// <summary>The correction for the fraction of registers that are 0.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.Intrinsics;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 
@@ -20,6 +21,7 @@ internal static class HyperLogLogFormat
 
     private const int RegisterBits = 6;
     private const int RegisterMask = (1 << RegisterBits) - 1;
+    private const int VectorLeadBytes = 4;
     private const int DenseBytes = HeaderBytes + (HyperLogLog.Registers * RegisterBits / 8);
 
     /// <summary>The size from which the servers switch to the dense encoding by default.</summary>
@@ -60,7 +62,7 @@ internal static class HyperLogLogFormat
     {
         bool isDense = IsDense(stored, stored.Length);
         if (isDense)
-            MergeDense(registers, stored[HeaderBytes..]);
+            MergeDense(registers, stored);
         else if (!TryMergeSparse(registers, stored[HeaderBytes..]))
             throw new CommandException("INVALIDOBJ Corrupted HLL object detected");
         return isDense;
@@ -80,26 +82,45 @@ internal static class HyperLogLogFormat
             return;
         }
 
-        // Four registers fill three bytes.
-        for (int index = 0, at = HeaderBytes; index < registers.Length; index += 4, at += 3)
-        {
-            int bits = registers[index] | (registers[index + 1] << 6) | (registers[index + 2] << 12) | (registers[index + 3] << 18);
-            (stored[at], stored[at + 1], stored[at + 2]) = ((byte)bits, (byte)(bits >> 8), (byte)(bits >> 16));
-        }
-
+        WriteDense(stored, registers);
         buffer.Advance(DenseBytes);
     }
 
     private static int ShiftOf(int index) => index * RegisterBits % 8;
 
-    private static void MergeDense(Span<byte> registers, ReadOnlySpan<byte> packed)
+    /// <summary>Returns the offset of the vector whose last 12 bytes hold the 16 registers from <paramref name="index"/>.</summary>
+    private static int VectorOffsetOf(int index) => HeaderBytes - VectorLeadBytes + (index * RegisterBits / 8);
+
+    /// <summary>Returns the bits of one of the four registers in each lane, where every register has a byte.</summary>
+    private static Vector128<uint> MaskOf(int register) => Vector128.Create((uint)RegisterMask << (8 * register));
+
+    private static void MergeDense(Span<byte> registers, ReadOnlySpan<byte> stored)
     {
-        for (int index = 0, at = 0; at < packed.Length; at += 3)
+        for (int index = 0; index < registers.Length; index += Vector128<byte>.Count)
         {
-            int bits = packed[at] | (packed[at + 1] << 8) | (packed[at + 2] << 16);
-            for (int end = index + 4; index < end; index++, bits >>= RegisterBits)
-                registers[index] = Math.Max(registers[index], (byte)(bits & RegisterMask));
+            Vector128<uint> bits = Vector128.Shuffle(
+                Vector128.Create(stored[VectorOffsetOf(index)..]),
+                Vector128.Create((byte)4, 5, 6, 6, 7, 8, 9, 9, 10, 11, 12, 12, 13, 14, 15, 15)).AsUInt32();
+            Vector128<uint> values =
+                (bits & MaskOf(0)) | ((bits << 2) & MaskOf(1)) | ((bits << 4) & MaskOf(2)) | ((bits << 6) & MaskOf(3));
+            Vector128.Max(values.AsByte(), Vector128.Create<byte>(registers[index..])).CopyTo(registers[index..]);
         }
+    }
+
+    /// <summary>Writes from the end, because each vector overwrites the bytes before its registers. The header is restored last.</summary>
+    private static void WriteDense(Span<byte> stored, ReadOnlySpan<byte> registers)
+    {
+        Vector128<byte> header = Vector128.Create<byte>(stored);
+        for (int index = registers.Length - Vector128<byte>.Count; index >= 0; index -= Vector128<byte>.Count)
+        {
+            Vector128<uint> values = Vector128.Create(registers[index..]).AsUInt32();
+            Vector128<uint> bits =
+                (values & MaskOf(0)) | ((values & MaskOf(1)) >> 2) | ((values & MaskOf(2)) >> 4) | ((values & MaskOf(3)) >> 6);
+            Vector128.Shuffle(bits.AsByte(), Vector128.Create((byte)0, 0, 0, 0, 0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14))
+                .CopyTo(stored[VectorOffsetOf(index)..]);
+        }
+
+        header.CopyTo(stored);
     }
 
     private static bool TryMergeSparse(Span<byte> registers, ReadOnlySpan<byte> runs)

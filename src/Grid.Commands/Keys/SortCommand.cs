@@ -14,6 +14,14 @@ internal sealed class SortCommand
     /// <summary>The cost of sorting one element, in the steps of <see cref="Transaction.Spend"/>.</summary>
     private const int StepsPerElement = 25;
 
+    /// <summary>The length of the copy of an element that is compared first. A read at a random rank costs much more.</summary>
+    private const int CopiedBytes = 48;
+
+    private const int MaxWeightBytes = RespWriter.MaxReplyBytes;
+
+    /// <summary>A result of at most 1/N of the elements is selected with a heap, instead of sorting all.</summary>
+    private const int SelectedPart = 16;
+
     private readonly CommandContext _context;
     private readonly List<int> _gets = [];
     private readonly long _offset;
@@ -80,7 +88,7 @@ internal sealed class SortCommand
         _source = entry.Find(_type);
         long length = _type == EntryType.SortedSet ? _source!.Count / 2 : _source?.Count ?? 0;
         long first = Math.Clamp(_offset, 0, length), count = _count < 0 ? length - first : Math.Min(_count, length - first);
-        int[]? order = _keepsOrder ? null : Sort(arguments, length);
+        int[]? order = _keepsOrder ? null : Sort(arguments, (int)Math.Min(length, int.MaxValue), first + count);
 
         // A result to store is collected first, because the destination can be one of the keys that are read.
         PooledBuffer? result = _store == 0 ? null : _context.Transaction.Scratch.Buffer();
@@ -88,8 +96,7 @@ internal sealed class SortCommand
             _context.Reply.Array(count * Math.Max(1, _gets.Count));
         for (long position = first; position < first + count; position++)
         {
-            long index = _isDescending ? length - 1 - position : position;
-            ReadOnlySpan<byte> element = ElementAt(order?[index] ?? index);
+            ReadOnlySpan<byte> element = ElementAt(order?[position] ?? (_isDescending ? length - 1 - position : position));
             if (_gets.Count == 0)
                 Output(result, element, exists: true);
             foreach (int get in _gets)
@@ -114,17 +121,19 @@ internal sealed class SortCommand
             _context.Reply.Null();
     }
 
-    /// <summary>Returns the ranks of the elements in ascending order of their weights. Equal weights are ordered by element.</summary>
-    private int[] Sort(CommandArguments arguments, long length)
+    /// <summary>Returns the ranks of the first <paramref name="needed"/> elements of the result, or more.</summary>
+    /// <remarks>Equal weights are ordered by element.</remarks>
+    private int[] Sort(CommandArguments arguments, int length, long needed)
     {
-        _context.Transaction.Spend(length * StepsPerElement);
-        int[] order = [.. Enumerable.Range(0, (int)length)];
+        _context.Transaction.Spend((long)length * StepsPerElement);
+        Range[] copies = new Range[length];
         double[] numbers = new double[length];
         Range[] texts = new Range[_isAlphabetic && _by != 0 ? length : 0];
-        RespWriter weights = new(_context.Transaction.Scratch.Buffer(), isResp3: true);
+        PooledBuffer bytes = _context.Transaction.Scratch.Buffer();
         for (int rank = 0; rank < length; rank++)
         {
             ReadOnlySpan<byte> weight = ElementAt(rank);
+            copies[rank] = Append(bytes, weight[..Math.Min(weight.Length, CopiedBytes)]);
             bool exists = _by == 0 || TryLookUp(arguments[_by], weight, out weight);
             if (!_isAlphabetic && exists && !NumberText.TryParse(weight, out numbers[rank]))
                 throw new CommandException("ERR One or more scores can't be converted into double");
@@ -133,18 +142,48 @@ internal sealed class SortCommand
 
             // A missing text sorts before an empty one.
             numbers[rank] = exists ? 1 : 0;
-            texts[rank] = weights.Buffer.Length..(weights.Buffer.Length + weight.Length);
-            weights.Raw(weight);
+            if (bytes.Length + (long)weight.Length > MaxWeightBytes + ((rank + 1L) * CopiedBytes))
+                throw new ReplyTooLargeException();
+            texts[rank] = Append(bytes, weight);
         }
 
-        Array.Sort(order, (left, right) =>
+        Comparison<int> compare = _isDescending ? (left, right) => Compare(right, left) : Compare;
+        int[] order = needed <= length / SelectedPart ? SelectFirst(length, (int)needed, compare) : [.. Enumerable.Range(0, length)];
+        Array.Sort(order, compare);
+        return order;
+
+        int Compare(int left, int right)
         {
             int result = numbers[left].CompareTo(numbers[right]);
             if (result == 0 && texts.Length > 0)
-                result = weights.Buffer.Span[texts[left]].SequenceCompareTo(weights.Buffer.Span[texts[right]]);
-            return result != 0 ? result : ElementAt(left).SequenceCompareTo(ElementAt(right));
-        });
-        return order;
+                result = bytes.Span[texts[left]].SequenceCompareTo(bytes.Span[texts[right]]);
+            if (result != 0)
+                return result;
+            ReadOnlySpan<byte> copy = bytes.Span[copies[left]];
+            result = copy.SequenceCompareTo(bytes.Span[copies[right]]);
+            return result != 0 || copy.Length < CopiedBytes ? result : ElementAt(left).SequenceCompareTo(ElementAt(right));
+        }
+    }
+
+    private static Range Append(PooledBuffer buffer, ReadOnlySpan<byte> bytes)
+    {
+        buffer.Write(bytes);
+        return (buffer.Length - bytes.Length)..buffer.Length;
+    }
+
+    /// <summary>Returns the ranks that come first, in no order.</summary>
+    private static int[] SelectFirst(int length, int count, Comparison<int> compare)
+    {
+        PriorityQueue<int, int> lastOnTop = new(count, Comparer<int>.Create((left, right) => compare(right, left)));
+        for (int rank = 0; rank < length; rank++)
+        {
+            if (rank < count)
+                lastOnTop.Enqueue(rank, rank);
+            else
+                lastOnTop.EnqueueDequeue(rank, rank);
+        }
+
+        return [.. lastOnTop.UnorderedItems.Select(static item => item.Element)];
     }
 
     private ReadOnlySpan<byte> ElementAt(long rank) => _type switch

@@ -168,6 +168,7 @@ internal readonly struct SortedSet(Collection? items, CommandContext context) : 
         // The range is contiguous in one order. Its members are scattered in the other.
         context.Transaction.Spend(range.Count * StepsPerSearch);
         List<long> ranks = context.Transaction.Scratch.Ranks();
+        ranks.EnsureCapacity((int)Math.Min(2 * range.Count, Array.MaxLength));
         for (long rank = range.First; rank < range.First + range.Count; rank++)
         {
             ScoredMember scored = At(range.Order, rank);

@@ -42,13 +42,14 @@ internal static class PendingCommands
             throw CommandException.Syntax();
         (long count, StreamId start, StreamId end) = (arguments.Integer(at + 2), arguments.Start(at), arguments.End(at + 1));
         ConsumerGroup group = RequireGroup(context, arguments);
-        Ranks ranks = arguments.Count > at + 3 ? group.Pending(arguments[at + 3], start, end) : group.Pending(start, end);
+        bool isOfConsumer = arguments.Count > at + 3;
+        Ranks ranks = isOfConsumer ? group.Pending(arguments[at + 3], start, end) : group.Pending(start, end);
         RespWriter reply = context.Reply;
         (int array, long listed) = (reply.BeginAggregate(), 0);
         for (long rank = ranks.First; rank < ranks.End && listed < count; rank++)
         {
             StreamId id = group.Stream.IdAt(rank);
-            Delivery delivery = group.DeliveryOf(id)!.Value;
+            Delivery delivery = isOfConsumer ? group.DeliveryOf(id)!.Value : Delivery.Read(group.Stream.Items[rank].Value);
             if (!IsIdle(delivery, minIdleMs, context.NowMs))
                 continue;
             listed++;

@@ -1,5 +1,7 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
@@ -80,6 +82,7 @@ internal static class TransactionCommands
 
         // A client that ignores an error of WATCH must not get an unconditional transaction.
         watched.HasFailed = true;
+        Dictionary<int, List<byte[]>> byShard = [];
         for (int i = 1; i < request.Arguments.Count; i++)
         {
             byte[] key = ShardCommands.CheckKey(request.Arguments[i]).ToArray();
@@ -88,19 +91,51 @@ internal static class TransactionCommands
                 continue;
             if (watched.Versions.Count == WatchedKeys.MaxKeys || (watched.Bytes += key.Length) > WatchedKeys.MaxBytes)
                 throw CommandException.Limit($"a connection can watch at most {WatchedKeys.MaxKeys} keys and {WatchedKeys.MaxBytes >> 20} MiB");
-            watched.Versions[name] = await ReadVersionAsync(session, key).ConfigureAwait(false);
+            watched.Versions[name] = [];
+            int shard = session.Server.Data.ShardOf(state.Keyspace, key);
+            (CollectionsMarshal.GetValueRefOrAddDefault(byShard, shard, out _) ??= []).Add(key);
         }
 
+        IEnumerable<Task<byte[]>> reads = byShard.Select(part => ReadVersionsAsync(session, part.Key, part.Value));
+        byte[][] replies = await Task.WhenAll(reads).ConfigureAwait(false);
+        foreach ((List<byte[]> keys, byte[] versions) in byShard.Values.Zip(replies))
+            AddVersions(watched, state.Keyspace, keys, versions);
         watched.HasFailed = hadFailed;
         reply.Ok();
     }
 
-    private static async Task<byte[]> ReadVersionAsync(RespSession session, byte[] key)
+    /// <summary>Returns the version of one key, or an array with those of several keys of a shard.</summary>
+    private static Task<byte[]> ReadVersionsAsync(RespSession session, int shard, List<byte[]> keys)
     {
         string keyspace = session.State.Keyspace;
-        ShardCall call = new(session, keyspace, session.Server.Data.ShardOf(keyspace, key), key, isWrite: false);
-        RespRequest watch = RespRequest.Build(command => command.Add("GRID.WATCH").Add(key));
-        byte[] version = await ShardCommands.CallAsync(session, call, key, watch).ConfigureAwait(false);
-        return new RespReader(RespErrors.ThrowIfError(version)).Read().Text.ToArray();
+        RespRequest request = RespRequest.Build(command =>
+        {
+            if (keys is [var only])
+            {
+                command.Add("GRID.WATCH").Add(only);
+                return;
+            }
+
+            command.Add("GRID.BATCH").Add("ATOMIC").Add(0);
+            PooledBuffer watch = PooledBuffer.Rent(256);
+            foreach (byte[] key in keys)
+            {
+                watch.Truncate(0);
+                new CommandWriter(watch).Add("GRID.WATCH").Add(key);
+                command.Add(keyspace).Add(watch.Span);
+            }
+
+            watch.Release();
+        });
+        return ShardCommands.CallAsync(session, new ShardCall(session, keyspace, shard, keys[0], isWrite: false), keys[0], request);
+    }
+
+    private static void AddVersions(WatchedKeys watched, string keyspace, List<byte[]> keys, byte[] versions)
+    {
+        RespReader reader = new(RespErrors.ThrowIfError(versions));
+        if (keys.Count > 1)
+            reader.Read();
+        foreach (byte[] key in keys)
+            watched.Versions[(keyspace, Encoding.Latin1.GetString(key))] = reader.Read().Text.ToArray();
     }
 }

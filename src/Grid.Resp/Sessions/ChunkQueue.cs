@@ -3,8 +3,9 @@ using Grid.Formats.Buffers;
 namespace Grid.Resp.Sessions;
 
 /// <summary>A queue of bytes in pooled chunks, so that a long one is never copied and gives its memory back as it is consumed.</summary>
-/// <remarks>Not thread-safe. An empty queue holds no buffer.</remarks>
-internal sealed class ChunkQueue
+/// <remarks>Not thread-safe.</remarks>
+/// <param name="keepsSmallChunk">Whether an empty queue keeps 1 KiB for reuse. Otherwise it holds no buffer.</param>
+internal sealed class ChunkQueue(bool keepsSmallChunk = false)
 {
     public const int ChunkBytes = 1 << 20;
 
@@ -13,11 +14,14 @@ internal sealed class ChunkQueue
     private Queue<PooledBuffer>? _full;
     private PooledBuffer? _last;
 
+    /// <summary>A reference to a chunk that was taken. The chunk is free once the consumer has released its own.</summary>
+    private PooledBuffer? _kept;
+
     public bool IsEmpty => _last is null;
 
     public void Write(ReadOnlySpan<byte> bytes)
     {
-        _last ??= PooledBuffer.Rent(Math.Clamp(bytes.Length, MinChunkBytes, ChunkBytes));
+        _last ??= StartChunk(bytes.Length);
         for (int free = ChunkBytes - _last.Length; bytes.Length > free; free = ChunkBytes)
         {
             if (free > 0)
@@ -37,6 +41,16 @@ internal sealed class ChunkQueue
         if (_full is not null && _full.TryDequeue(out PooledBuffer? first))
             return first;
         (first, _last, _full) = (_last, null, null);
+        if (keepsSmallChunk && _kept is null && first is { Capacity: MinChunkBytes })
+            _kept = first.Retain();
         return first;
+    }
+
+    private PooledBuffer StartChunk(int length)
+    {
+        if (length > MinChunkBytes || _kept is not { } kept || !kept.TryClear())
+            return PooledBuffer.Rent(Math.Clamp(length, MinChunkBytes, ChunkBytes));
+        _kept = null;
+        return kept;
     }
 }

@@ -12,7 +12,9 @@ internal sealed class ReplyQueue(Action onOutput, RespBuffers.Account account)
 
     private readonly Lock _lock = new();
     private readonly Queue<PendingReply> _pending = new();
-    private readonly ChunkQueue _output = new();
+
+    /// <summary>A message for many subscribers needs more chunks at once than the pool keeps.</summary>
+    private readonly ChunkQueue _output = new(keepsSmallChunk: true);
     private PendingReply? _last;
     private ReplyGate? _gate;
     private bool _isWriting;

@@ -104,6 +104,8 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// <summary>Records the keys of a command with several.</summary>
     public void AddKeys(CommandArguments arguments, ReadOnlySpan<int> indexes)
     {
+        if (indexes.Length > CallGroup.MaxKeysPerCall)
+            _otherKeys ??= new HashSet<ulong>(indexes.Length);
         foreach (int index in indexes)
             AddKey(keyspace, arguments[index]);
         Line = ScriptLine.Of(this, arguments, indexes);
