@@ -153,7 +153,8 @@ public sealed class DirectCommandTests : IDisposable
     [Fact]
     public void A_long_command_leaves_a_slow_thread()
     {
-        _client.Send($"SADD a {string.Join(' ', Enumerable.Range(0, 10_000))}");
+        foreach (int[] members in Enumerable.Range(0, 10_000).Chunk(2500))
+            _client.Send($"SADD a {string.Join(' ', members)}");
         _hosts[1].MsPerClockRead = 3;
         _client.Send("SUNIONSTORE e a");
         Assert.Equal(["SUNIONSTORE e"], _rig.InFlight);
