@@ -122,7 +122,7 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
         _reads++;
     }
 
-    /// <summary>Requests more items at a round's first miss, for a loop that no guess keeps going. Their number follows its reads.</summary>
+    /// <summary>Requests more items at a round's first miss, in proportion to the reads, for a loop that guesses don't help.</summary>
     private void ReadAhead(long gapStart, long gapEnd, bool isSearch)
     {
         bool isFirst = !_hasMissedInRound;

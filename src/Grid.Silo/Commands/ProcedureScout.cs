@@ -9,8 +9,8 @@ namespace Grid.Silo.Commands;
 
 /// <summary>Runs a procedure on a thread of its own, which waits at each miss until the key has been fetched.</summary>
 /// <remarks>
-/// A procedure may block on its context's tasks, because they are always complete. Only a thread can therefore suspend it. That thread never
-/// uses the shard: it passes each command to the thread in <see cref="TryAdvance"/>, and the two take turns.
+/// A procedure may block on its context's tasks, because they are always complete. Only a thread can therefore suspend it. That thread
+/// never uses the shard: it passes each command to the thread in <see cref="TryAdvance"/>, and the two take turns.
 /// </remarks>
 internal sealed class ProcedureScout : IScout, IProcedureCall
 {
