@@ -83,7 +83,8 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
     public bool TryPass(ref BatchRun run, in Operation operation, Transaction transaction, out bool isWrittenThrough)
     {
         ChangeSource source = run.PlainWrite is null ? ChangeSource.Command : ChangeSource.PlainWrite;
-        Obstacle? obstacle = CheckChanges(transaction, source, out isWrittenThrough) ?? CheckMisses(transaction, run.Now);
+        Obstacle? obstacle = CheckChanges(transaction, source, out isWrittenThrough) ?? CheckMisses(transaction, run.Now)
+            ?? stores.Requests.FindObstacle(transaction);
         isWrittenThrough &= operation.Kind == OperationKind.WriteCommand;
         if (obstacle is { IsDeferral: true } || transaction.Remote is not null)
             RenewAbsences(transaction, run.Now);
@@ -184,7 +185,7 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
     }
 
     /// <summary>Makes a write wait until the key's earlier writes are stored, unless they are failing.</summary>
-    private static Obstacle AwaitStored(BackedShard backing, UnsavedEntry entry)
+    public static Obstacle AwaitStored(BackedShard backing, UnsavedEntry entry)
     {
         if (entry.Error is not null)
             return Obstacle.Error(

@@ -1,7 +1,9 @@
 using Grid.Commands.Stores;
+using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Replication.Fetching;
 using Grid.Replication.Time;
 using Grid.Storage;
 
@@ -12,6 +14,21 @@ internal sealed class StoreRequests(ShardStores stores)
 {
     /// <summary>A version below that of any write, with which a discard is repeated if only conflicts have needed it.</summary>
     private const ulong BeforeAllWrites = 1;
+
+    /// <summary>
+    /// Defers the discard of an earlier primary's write until it is stored or set aside. That primary may have set it aside already.
+    /// </summary>
+    public Obstacle? FindObstacle(Transaction transaction)
+    {
+        if (transaction is not { StoreRequest: { Kind: StoreRequestKind.Discard, Version: 0 }, Entries: [var key] }
+            || stores.Find(key.Keyspace) is not { Settings.CanStore: true } backing
+            || backing.Unsaved.Find(key.Key, key.Hash) is not { Error: null } entry)
+        {
+            return null;
+        }
+
+        return entry.Oldest.Version < EntryVersion.Pack(stores.Term.Epoch, 0) ? StoreGate.AwaitStored(backing, entry) : null;
+    }
 
     /// <summary>Executes a request and writes its reply. The caller must wait for the commit of the whole log.</summary>
     public void Execute(string keyspace, StoreRequest request, RespWriter reply, Instant now)

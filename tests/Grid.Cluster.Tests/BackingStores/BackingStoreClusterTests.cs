@@ -116,6 +116,36 @@ public sealed class BackingStoreClusterTests : IAsyncLifetime
         Assert.Equal(["last", "unloaded", "written"], _database.Rows.Keys.Order(StringComparer.Ordinal));
     }
 
+    [Fact]
+    public async Task A_new_primary_discards_an_entry_that_its_predecessor_has_set_aside()
+    {
+        string disk = $"Grid:DataDirectory={_directory.FullName}";
+        _database.Reject("bad");
+        IHost silo = await StartSiloAsync(_ports[0], _ports[1], isRegistered: true, disk);
+        await RowsOf(silo).SetAsync("{a}rejected", "bad");
+        await Assert.ThrowsAsync<GridCommandException>(() => FlushAsync(silo));
+        await StopAsync(silo);
+
+        TaskCompletionSource release = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Func<BackingStoreBatch<string, string>, Task> reject = _database.BeforeCommit;
+        _database.BeforeCommit = async batch =>
+        {
+            await release.Task;
+            await reject(batch);
+        };
+        silo = await StartSiloAsync(_ports[0], _ports[1], isRegistered: true, disk);
+        await RowsOf(silo).SetAsync("{a}before", "good");
+        Task<bool> discard = RowsOf(silo).Bytes.DiscardSetAsideEntryAsync("{a}rejected").AsTask();
+
+        // This write follows the discard to the primary, which is still waiting for the database.
+        await RowsOf(silo).SetAsync("{a}after", "good");
+        release.SetResult();
+
+        Assert.True(await discard.WaitAsync(Until.Limit));
+        await FlushAsync(silo);
+        Assert.Equal(["{a}after", "{a}before"], _database.Rows.Keys.Order(StringComparer.Ordinal));
+    }
+
     private static IKeyspace<string, string> RowsOf(IHost host) => EmbeddedHost.GridOf(host).GetKeyspace<string, string>(Name);
 
     private static Task FlushAsync(IHost host) => Until.OverAsync("the flush", RowsOf(host).FlushAsync().AsTask());
