@@ -109,6 +109,9 @@ public sealed class SecureStoreTests : IAsyncLifetime
             $"Security:Certificate={Path.Combine(folder, "silo.crt")}",
             "Grid:ShardCount=2",
             "Grid:DrainMs=0",
+
+            // After a handover, the list of rejected entries is empty until the new primary has tried to store them.
+            "Grid:Rebalance=false",
             EmbeddedHost.LongTimeout,
         ];
     }

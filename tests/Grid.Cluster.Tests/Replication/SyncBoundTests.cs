@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Grid.Formats.Links;
 using Grid.Node.FullSync;
-using Grid.Node.Pairs;
 using Grid.Silo;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
@@ -94,53 +93,32 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
     }
 
     /// <summary>
-    /// A lost piece aborts the sync midway, and another sync follows. The counter must include exactly the first sync's announcement and
-    /// sent pieces, which match those of a successful sync of the same data. Sending pauses for four seconds after the piece that reveals
-    /// the loss, so that the replica reattaches before everything is sent.
+    /// Lost pieces abort the sync midway, and another sync follows. The rate limit stops the sender before a heartbeat reveals the loss,
+    /// so the abort finds no queued item, and everything that was counted has traveled. The sizes of the pieces depend on timing.
     /// </summary>
     [Fact]
     public async Task Bytes_of_a_sync_that_breaks_off_are_counted_exactly_too()
     {
         const long BytesPerSecond = 1 << 20;
         Tally tally = silos.Tally;
-        GridCluster cluster = await silos.WithAsync(entries: 60, bytes: 30_000, static options => options.SyncBytesPerSecondMax = BytesPerSecond);
-        InProcessSiloHandle replica = Assert.Single(cluster.ReplicasOf(0));
-        long before = WireBytes(cluster), whole = await SyncAsync() - before;
-        int[] items = tally.NewestSync;
-        Assert.Equal(whole, items.Sum());
-
-        long truncated = cluster.Counters.Errors("truncated");
-        before = WireBytes(cluster);
+        GridCluster cluster =
+            await silos.WithAsync(entries: 40, bytes: 30_000, static options => options.SyncBytesPerSecondMax = BytesPerSecond);
         SyncRateLimiter limiter = cluster.ServicesOf(cluster.PrimaryOf(0)).GetRequiredService<SyncRateLimiter>();
-        tally.LosePiece(3, then: () => limiter.Reserve(4 * BytesPerSecond));
-        long both = await SyncAsync() - before;
+        long pauseBytes = (long)Until.Limit.TotalSeconds * BytesPerSecond;
+        long counted = WireBytes(cluster), traveled = tally.Bytes, payload = tally.PayloadBytes, ends = tally.Ends;
+        long truncated = cluster.Counters.Errors("truncated"), completed = cluster.Counters.Syncs("full", "completed");
 
-        // The retry starts with smaller pieces, so it has more headers than the first sync.
-        long brokenOff = both - tally.NewestSync.Sum();
+        // The negative reservation frees the limiter for the retry. The first sender keeps waiting.
+        tally.LosePieces(first: 3, onLoss: () => limiter.Reserve(pauseBytes), onHeartbeat: () => limiter.Reserve(-pauseBytes));
+        await cluster.DropReplicaAsync(0, Assert.Single(cluster.ReplicasOf(0)));
+        await Until.TrueAsync(() => cluster.Counters.Syncs("full", "completed") > completed, () => $"no sync is complete\n{cluster.Counters}");
+        await cluster.UntilHealthyAsync(copies: 2);
+
         Assert.Equal(truncated + 1, cluster.Counters.Errors("truncated"));
-        long[] sums = [.. items.Select((_, i) => items.Take(i + 1).Sum(static bytes => (long)bytes))];
-        Assert.InRange(Array.IndexOf(sums, brokenOff), 4, items.Length - 2);
+        Assert.Equal(ends + 1, tally.Ends);
+        Assert.InRange(tally.PayloadBytes - payload - tally.EndsAtByte, 1, tally.EndsAtByte - 1);
+        Assert.Equal(tally.Bytes - traveled, WireBytes(cluster) - counted);
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
-
-        async Task<long> SyncAsync()
-        {
-            await UntilChunksAreSentWholeAsync(cluster, replica);
-            long completed = cluster.Counters.Syncs("full", "completed");
-            await cluster.DropReplicaAsync(0, replica);
-            await Until.TrueAsync(() => cluster.Counters.Syncs("full", "completed") == completed + 1, () => $"no sync is complete\n{cluster.Counters}");
-            await cluster.UntilHealthyAsync(copies: 2);
-            return WireBytes(cluster);
-        }
-    }
-
-    /// <summary>Pieces are smaller than chunks shortly after a write, and if the last snapshot was interrupted.</summary>
-    private static Task UntilChunksAreSentWholeAsync(GridCluster cluster, InProcessSiloHandle replica)
-    {
-        PairSender pairs = cluster.ServicesOf(cluster.PrimaryOf(0)).GetRequiredService<PairSender>();
-        string silo = replica.SiloAddress.ToParsableString();
-        return Until.TrueAsync(
-            () => Ended(cluster) == cluster.Counters.Rounds && pairs.NextPieceBytes(silo, int.MaxValue) == int.MaxValue,
-            () => $"a snapshot is running, or pieces are still paced\n{cluster.Counters}");
     }
 
     private static long WireBytes(GridCluster cluster) => cluster.Counters["grid.sync.wire.io"];

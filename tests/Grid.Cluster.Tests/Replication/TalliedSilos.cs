@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Grid.Formats.Links;
 using Grid.Formats.Operations;
 using Grid.Silo;
@@ -62,21 +61,13 @@ internal sealed class Tally : IGridStreamFaults
     private long _pieces;
     private long _ends;
     private long _endsAt;
-    private long _loses;
-    private Action? _afterLoss;
-    private ImmutableList<int> _newest = [];
+    private Loss? _loss;
 
-    /// <summary>The item lengths of the latest sync, in order.</summary>
-    public int[] NewestSync => [.. Volatile.Read(ref _newest)];
-
-    /// <summary>Drops the piece with this number once.</summary>
-    /// <param name="number">The number of the piece.</param>
-    /// <param name="then">Runs when the next piece, which reveals the loss to the replica, is in flight.</param>
-    public void LosePiece(long number, Action then)
-    {
-        Interlocked.Exchange(ref _afterLoss, then);
-        Interlocked.Exchange(ref _loses, number);
-    }
+    /// <summary>Drops the pieces of the next sync from one on, until a heartbeat reveals the loss to the replica.</summary>
+    /// <param name="first">The number of the first lost piece.</param>
+    /// <param name="onLoss">Runs when that piece is dropped.</param>
+    /// <param name="onHeartbeat">Runs before the heartbeat is delivered.</param>
+    public void LosePieces(long first, Action onLoss, Action onHeartbeat) => Volatile.Write(ref _loss, new Loss(first, onLoss, onHeartbeat));
 
     public long Bytes => Interlocked.Read(ref _bytes);
 
@@ -95,15 +86,12 @@ internal sealed class Tally : IGridStreamFaults
             return default;
         LinkItem item = LinkItem.Read(bytes, out ReadOnlySpan<byte> body);
         Interlocked.Add(ref _bytes, bytes.Length);
-        Volatile.Write(ref _newest, item.Kind == LinkItemKind.FullSync ? [bytes.Length] : _newest.Add(bytes.Length));
         if (item.Kind == LinkItemKind.SnapshotChunk)
         {
             Interlocked.Add(ref _payload, body.Length);
             Interlocked.Increment(ref _pieces);
-            if (Interlocked.CompareExchange(ref _loses, 0, item.Sequence) == item.Sequence)
+            if (IsLost(item.Sequence, isHeartbeat: body.IsEmpty))
                 return new GridStreamFault(GridStreamFaultKind.Drop, 0);
-            if (Interlocked.Read(ref _loses) == 0)
-                Interlocked.Exchange(ref _afterLoss, null)?.Invoke();
         }
         else if (item.Kind == LinkItemKind.SnapshotEnd)
         {
@@ -113,4 +101,23 @@ internal sealed class Tally : IGridStreamFaults
 
         return default;
     }
+
+    private bool IsLost(long piece, bool isHeartbeat)
+    {
+        if (Volatile.Read(ref _loss) is not { } loss || piece < loss.First)
+            return false;
+        if (piece == loss.First)
+        {
+            loss.OnLoss();
+            return true;
+        }
+
+        if (!isHeartbeat)
+            return true;
+        Volatile.Write(ref _loss, null);
+        loss.OnHeartbeat();
+        return false;
+    }
+
+    private sealed record Loss(long First, Action OnLoss, Action OnHeartbeat);
 }
