@@ -1,6 +1,10 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Grid.Cluster.Tests.Server;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Hosting;
 
 namespace Grid.Cluster.Tests.Observability;
 
@@ -11,19 +15,33 @@ internal sealed record ReceivedSpan(string Silo, string TraceId, string SpanId, 
 internal sealed record ReceivedLog(string Silo, string Body, Dictionary<string, string> Attributes);
 
 /// <summary>Receives OTLP exports over HTTP with protocol buffers, like a collector.</summary>
+/// <remarks>
+/// An exporter doesn't retry a request, so the receiver must never close a connection. <see cref="HttpListener"/> closes one after 15 s
+/// without a request, even if the next request has arrived and waits for a thread.
+/// </remarks>
 internal sealed class OtlpReceiver : IDisposable
 {
-    private readonly HttpListener _listener = new();
+    private readonly IHost _host;
     private readonly ConcurrentQueue<ReceivedSpan> _spans = new();
     private readonly ConcurrentQueue<ReceivedLog> _logs = new();
     private readonly ConcurrentDictionary<string, int> _requests = new();
 
     public OtlpReceiver()
     {
-        Url = $"http://127.0.0.1:{Ports.Free(1)[0]}/";
-        _listener.Prefixes.Add(Url);
-        _listener.Start();
-        _ = ReceiveAsync();
+        int port = Ports.Free(1)[0];
+        Url = $"http://127.0.0.1:{port}/";
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        {
+            kestrel.Listen(IPAddress.Loopback, port);
+            kestrel.Limits.KeepAliveTimeout = Timeout.InfiniteTimeSpan;
+            kestrel.Limits.RequestHeadersTimeout = Timeout.InfiniteTimeSpan;
+            kestrel.Limits.MinRequestBodyDataRate = null;
+        });
+        WebApplication web = builder.Build();
+        web.Run(ReceiveAsync);
+        _host = web;
+        _host.Start();
     }
 
     /// <summary>The value for OTEL_EXPORTER_OTLP_ENDPOINT.</summary>
@@ -39,42 +57,16 @@ internal sealed class OtlpReceiver : IDisposable
     /// <summary>The failure of a request, or null if there was none.</summary>
     public Exception? Fault { get; private set; }
 
-    public void Dispose() => _listener.Close();
+    public void Dispose() => _host.Dispose();
 
-    private async Task ReceiveAsync()
+    private async Task ReceiveAsync(HttpContext call)
     {
-        while (_listener.IsListening)
-        {
-            HttpListenerContext call;
-            try
-            {
-                call = await _listener.GetContextAsync();
-            }
-            catch (Exception ended) when (ended is HttpListenerException or ObjectDisposedException)
-            {
-                return;
-            }
-
-            try
-            {
-                await ReceiveAsync(call);
-            }
-            catch (Exception gone) when (gone is HttpListenerException or IOException or ObjectDisposedException)
-            {
-                // A killed silo can disconnect in the middle of a request.
-            }
-        }
-    }
-
-    private async Task ReceiveAsync(HttpListenerContext call)
-    {
+        // This throws if a killed silo disconnects in the middle of a request, which isn't a fault.
         using MemoryStream body = new();
-        await call.Request.InputStream.CopyToAsync(body);
-        if (call.Request.ContentLength64 > body.Length)
-            throw new EndOfStreamException("The sender has ended before its request has.");
+        await call.Request.Body.CopyToAsync(body, call.RequestAborted);
         try
         {
-            string path = call.Request.Url!.AbsolutePath;
+            string path = call.Request.Path.Value!;
             _requests.AddOrUpdate(path, 1, static (_, count) => count + 1);
             Take(path, body.ToArray());
         }
@@ -84,7 +76,6 @@ internal sealed class OtlpReceiver : IDisposable
         }
 
         call.Response.ContentType = "application/x-protobuf";
-        call.Response.Close();
     }
 
     private void Take(string path, byte[] body)
