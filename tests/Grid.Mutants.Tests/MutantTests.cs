@@ -22,6 +22,9 @@ public sealed class MutantTests(ITestOutputHelper output)
     /// <summary>The number of seeds within which the cluster simulation must detect a mutant, with a wide margin.</summary>
     private const int MaxClusterSeeds = 600;
 
+    /// <summary>The length from which a search is reported, so that an outdated first seed doesn't slow every later run unnoticed.</summary>
+    private const int ReportedSearchSeeds = 10;
+
     private static readonly Dictionary<string, string> FileOfMutant = ReadFiles();
 
     private readonly PagePool _pages = new();
@@ -128,6 +131,8 @@ public sealed class MutantTests(ITestOutputHelper output)
             if (found is null)
                 continue;
             output.WriteLine($"seed {seed}, from {first} on: {found.Message}");
+            if (seed - first >= ReportedSearchSeeds)
+                TestContext.Current.SendDiagnosticMessage($"To save {seed - first} seeds, set {name} to {seed} in {nameof(FirstSeeds)}.");
             Assert.IsType(search.Failure, found, exactMatch: false);
             withoutBug(seed, (found as SimulationException)?.AtMs ?? long.MaxValue);
             return;
