@@ -22,7 +22,7 @@ public sealed class MutantTests(ITestOutputHelper output)
     /// <summary>The number of seeds within which the cluster simulation must detect a mutant, with a wide margin.</summary>
     private const int MaxClusterSeeds = 600;
 
-    /// <summary>The length from which a search is reported, so that an outdated first seed doesn't slow every later run unnoticed.</summary>
+    /// <summary>The length from which a search is reported, because an outdated first seed slows every run.</summary>
     private const int ReportedSearchSeeds = 10;
 
     private static readonly Dictionary<string, string> FileOfMutant = ReadFiles();

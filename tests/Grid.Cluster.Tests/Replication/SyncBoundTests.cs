@@ -111,7 +111,8 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
         // The negative reservation frees the limiter for the retry. The first sender keeps waiting.
         tally.LosePieces(first: 3, onLoss: () => limiter.Reserve(pauseBytes), onHeartbeat: () => limiter.Reserve(-pauseBytes));
         await cluster.DropReplicaAsync(0, Assert.Single(cluster.ReplicasOf(0)));
-        await Until.TrueAsync(() => cluster.Counters.Syncs("full", "completed") > completed, () => $"no sync is complete\n{cluster.Counters}");
+        await Until.TrueAsync(
+            () => cluster.Counters.Syncs("full", "completed") > completed, () => $"no sync is complete\n{cluster.Counters}");
         await cluster.UntilHealthyAsync(copies: 2);
 
         Assert.Equal(truncated + 1, cluster.Counters.Errors("truncated"));

@@ -67,7 +67,8 @@ internal sealed class Tally : IGridStreamFaults
     /// <param name="first">The number of the first lost piece.</param>
     /// <param name="onLoss">Runs when that piece is dropped.</param>
     /// <param name="onHeartbeat">Runs before the heartbeat is delivered.</param>
-    public void LosePieces(long first, Action onLoss, Action onHeartbeat) => Volatile.Write(ref _loss, new Loss(first, onLoss, onHeartbeat));
+    public void LosePieces(long first, Action onLoss, Action onHeartbeat) =>
+        Volatile.Write(ref _loss, new Loss(first, onLoss, onHeartbeat));
 
     public long Bytes => Interlocked.Read(ref _bytes);
 
