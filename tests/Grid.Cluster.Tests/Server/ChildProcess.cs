@@ -24,7 +24,7 @@ internal sealed class ChildProcess : IAsyncDisposable
     public static ChildProcess Start(string file, IEnumerable<string> arguments, string directory, IReadOnlyDictionary<string, string>? environment = null)
     {
         // Children inherit ignored signals, such as SIGINT when a shell script runs the tests in the background.
-        string[] command = [file, .. arguments];
+        string[] command = [.. arguments.Prepend(file).Select(PrecompiledPrograms.Substitute)];
         ProcessStartInfo start = new("env", ["--default-signal=INT,QUIT", .. command]) { WorkingDirectory = directory, RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true };
 
         // Test silos live only for seconds, so disabling PGO recompilation saves scarce CPU time.
