@@ -7,6 +7,7 @@ namespace Grid.Cluster.Tests.Chaos;
 
 /// <summary>Tests that the reads of embedded applications stay linearizable, also on the instance that a fault cuts off.</summary>
 [Collection(Exclusive.Name)]
+[Trait(Suite.Name, Suite.Extended)]
 public sealed class EmbeddedChaosTests(ITestOutputHelper output)
 {
     /// <summary>The seed selects each of the three faults once, and the partition outlasts the leases.</summary>
@@ -16,7 +17,6 @@ public sealed class EmbeddedChaosTests(ITestOutputHelper output)
         new { faults = (string[])["Restart", "LongFreeze", "OneWay"], count = 3, seconds = 300, seed = 699 });
 
     [Fact]
-    [Trait(Suite.Name, Suite.Extended)]
     public Task Reads_at_replicas_survive_many_faults_with_zones_and_users() => RunAsync(
         "--silos 4 --zones 3 --secure",
         new { faults = (string[])["Kill", "Freeze", "LongFreeze", "OneWay"], seconds = 60, seed = 2 },

@@ -10,7 +10,7 @@ public sealed class SimultaneousKillTests
 {
     private static readonly int Kills = int.TryParse(Environment.GetEnvironmentVariable("GRID_KILLS"), out int kills)
         ? kills
-        : Suite.IsFullRun ? 100 : 2;
+        : Suite.IsFullRun ? 100 : 1;
 
     [Theory]
     [InlineData(1)]

@@ -103,6 +103,7 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
     }
 
     [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
     public async Task Three_of_four_silos_stop_at_once_and_the_last_one_has_everything()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(4, options =>

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Cluster.Tests.Server;
 using Xunit;
 
 namespace Grid.Cluster.Tests.TypeChanges;
@@ -6,9 +7,9 @@ namespace Grid.Cluster.Tests.TypeChanges;
 /// <summary>Stores values of deeply nested generic types in every place. Each comes back equal, or Grid has warned or refused.</summary>
 public sealed class RoundTripPropertyTests
 {
-    private const int Types = 60;
     private const int ValuesPerType = 4;
 
+    private static readonly int Types = Suite.IsFullRun ? 60 : 30;
     private static readonly int FirstSeed = Types * (int.TryParse(Environment.GetEnvironmentVariable("GRID_SAMPLES"), out int n) ? n : 0);
 
     [Theory]

@@ -40,34 +40,13 @@ public sealed class ReleasedTests
 
     [Theory]
     [InlineData("Grid.Examples")]
-    [InlineData("Grid.Cluster.Tests")]
     [InlineData("Grid.Tests")]
-    public async Task The_tests_of_the_previous_release_pass_unchanged(string name)
-    {
-        List<ReleasedFile> files = [];
-        HashSet<string> tests = [];
-        string[] retired = ReadRetired();
-        foreach (ReleasedFile file in await PreviousRelease.ReadChangedFilesAsync($"tests/{name}"))
-        {
-            string[] selected = [.. ChangedTestsOf(file).Except(retired).Except(Suite.IsFullRun ? [] : file.ExtendedTests)];
-            bool isIncluded = name switch
-            {
-                "Grid.Examples" => selected.Length > 0 || !file.Tests.Any(),
-                "Grid.Tests" => selected.Length > 0 && file.ImportsOnlyPublicApi,
+    public Task The_tests_of_the_previous_release_pass_unchanged(string name) => RunChangedTestsAsync(name);
 
-                // A test of an upgrade would now start from another release.
-                _ => selected.Length > 0 && !file.Text.Contains(nameof(PreviousRelease), StringComparison.Ordinal),
-            };
-            if (!isIncluded || retired.Contains(file.Path))
-                continue;
-            files.Add(file);
-            tests.UnionWith(selected);
-        }
-
-        TestContext.Current.TestOutputHelper?.WriteLine($"{tests.Count} tests in {files.Count} files have changed.");
-        if (files.Count > 0)
-            await BuildAndTestAsync(name, files, tests);
-    }
+    /// <summary>This compiles the largest project again, and repeats scenarios that CI runs in their current form.</summary>
+    [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
+    public Task The_cluster_tests_of_the_previous_release_pass_unchanged() => RunChangedTestsAsync("Grid.Cluster.Tests");
 
     /// <summary>After a release, an entry would hide a later break.</summary>
     [Fact]
@@ -93,6 +72,33 @@ public sealed class ReleasedTests
 
         Assert.NotEqual(Sample, current);
         Assert.Equal(expected, string.Join(' ', new ReleasedFile("SampleTests.cs", Sample).TestsChangedIn(current)));
+    }
+
+    private static async Task RunChangedTestsAsync(string name)
+    {
+        List<ReleasedFile> files = [];
+        HashSet<string> tests = [];
+        string[] retired = ReadRetired();
+        foreach (ReleasedFile file in await PreviousRelease.ReadChangedFilesAsync($"tests/{name}"))
+        {
+            string[] selected = [.. ChangedTestsOf(file).Except(retired).Except(Suite.IsFullRun ? [] : file.ExtendedTests)];
+            bool isIncluded = name switch
+            {
+                "Grid.Examples" => selected.Length > 0 || !file.Tests.Any(),
+                "Grid.Tests" => selected.Length > 0 && file.ImportsOnlyPublicApi,
+
+                // A test of an upgrade would now start from another release.
+                _ => selected.Length > 0 && !file.Text.Contains(nameof(PreviousRelease), StringComparison.Ordinal),
+            };
+            if (!isIncluded || retired.Contains(file.Path))
+                continue;
+            files.Add(file);
+            tests.UnionWith(selected);
+        }
+
+        TestContext.Current.TestOutputHelper?.WriteLine($"{tests.Count} tests in {files.Count} files have changed.");
+        if (files.Count > 0)
+            await BuildAndTestAsync(name, files, tests);
     }
 
     private static async Task BuildAndTestAsync(string name, List<ReleasedFile> files, HashSet<string> tests)

@@ -161,6 +161,6 @@ public sealed class GeneratedTypeTests(GeneratedTypes types) : IClassFixture<Gen
     {
         TestContext.Current.TestOutputHelper?.WriteLine($"{_equal} accepted, {_refused} refused");
         Assert.True(_failures.Count == 0, $"{_failures.Count} types failed:\n{string.Join('\n', _failures.Values.Take(12))}");
-        Assert.InRange(_refused, 50, _equal);
+        Assert.InRange(_refused, 50 / GeneratedTypes.Divisor, _equal);
     }
 }

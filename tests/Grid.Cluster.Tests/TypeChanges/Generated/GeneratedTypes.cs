@@ -16,14 +16,19 @@ public sealed class GeneratedTypes : IAsyncLifetime
     private static readonly string[] References =
         ["System.", "Microsoft.Extensions.", "Orleans.Serialization", "Newtonsoft.", "netstandard"];
 
+    /// <summary>Only a full run compiles all of the types.</summary>
+    internal static readonly int Divisor = Suite.IsFullRun ? 1 : 2;
+
     private readonly TemporaryDirectory _folder = new();
     private Assembly _assembly = null!;
 
     public GeneratedTypes()
     {
         TypeGenerator generator = new(new Random(Seed));
-        Types = [.. Enumerable.Range(0, 200).Select(_ => generator.NextType())];
-        Changes = [.. Enumerable.Range(0, 100).Select(generator.NextChange)];
+        TypeModel[] types = [.. Enumerable.Range(0, 200).Select(_ => generator.NextType())];
+        TypeChange[] changes = [.. Enumerable.Range(0, 100).Select(generator.NextChange)];
+        Types = types[..(types.Length / Divisor)];
+        Changes = changes[..(changes.Length / Divisor)];
     }
 
     internal TypeModel[] Types { get; }
