@@ -1,10 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Grid.Cluster.Tests.Server;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Hosting;
 
 namespace Grid.Cluster.Tests.Observability;
 
@@ -15,33 +11,19 @@ internal sealed record ReceivedSpan(string Silo, string TraceId, string SpanId, 
 internal sealed record ReceivedLog(string Silo, string Body, Dictionary<string, string> Attributes);
 
 /// <summary>Receives OTLP exports over HTTP with protocol buffers, like a collector.</summary>
-/// <remarks>
-/// An exporter doesn't retry a request, so the receiver must never close a connection. <see cref="HttpListener"/> closes one after 15 s
-/// without a request, even if the next request has arrived and waits for a thread.
-/// </remarks>
 internal sealed class OtlpReceiver : IDisposable
 {
-    private readonly IHost _host;
+    private readonly HttpListener _listener = new();
     private readonly ConcurrentQueue<ReceivedSpan> _spans = new();
     private readonly ConcurrentQueue<ReceivedLog> _logs = new();
     private readonly ConcurrentDictionary<string, int> _requests = new();
 
     public OtlpReceiver()
     {
-        int port = Ports.Free(1)[0];
-        Url = $"http://127.0.0.1:{port}/";
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
-        {
-            kestrel.Listen(IPAddress.Loopback, port);
-            kestrel.Limits.KeepAliveTimeout = Timeout.InfiniteTimeSpan;
-            kestrel.Limits.RequestHeadersTimeout = Timeout.InfiniteTimeSpan;
-            kestrel.Limits.MinRequestBodyDataRate = null;
-        });
-        WebApplication web = builder.Build();
-        web.Run(ReceiveAsync);
-        _host = web;
-        _host.Start();
+        Url = $"http://127.0.0.1:{Ports.Free(1)[0]}/";
+        _listener.Prefixes.Add(Url);
+        _listener.Start();
+        _ = ReceiveAsync();
     }
 
     /// <summary>The value for OTEL_EXPORTER_OTLP_ENDPOINT.</summary>
@@ -57,16 +39,42 @@ internal sealed class OtlpReceiver : IDisposable
     /// <summary>The failure of a request, or null if there was none.</summary>
     public Exception? Fault { get; private set; }
 
-    public void Dispose() => _host.Dispose();
+    public void Dispose() => _listener.Close();
 
-    private async Task ReceiveAsync(HttpContext call)
+    private async Task ReceiveAsync()
     {
-        // This throws if a killed silo disconnects in the middle of a request, which isn't a fault.
+        while (_listener.IsListening)
+        {
+            HttpListenerContext call;
+            try
+            {
+                call = await _listener.GetContextAsync();
+            }
+            catch (Exception ended) when (ended is HttpListenerException or ObjectDisposedException)
+            {
+                return;
+            }
+
+            try
+            {
+                await ReceiveAsync(call);
+            }
+            catch (Exception gone) when (gone is HttpListenerException or IOException or ObjectDisposedException)
+            {
+                // A killed silo can disconnect in the middle of a request.
+            }
+        }
+    }
+
+    private async Task ReceiveAsync(HttpListenerContext call)
+    {
         using MemoryStream body = new();
-        await call.Request.Body.CopyToAsync(body, call.RequestAborted);
+        await call.Request.InputStream.CopyToAsync(body);
+        if (call.Request.ContentLength64 > body.Length)
+            throw new EndOfStreamException("The sender has ended before its request has.");
         try
         {
-            string path = call.Request.Path.Value!;
+            string path = call.Request.Url!.AbsolutePath;
             _requests.AddOrUpdate(path, 1, static (_, count) => count + 1);
             Take(path, body.ToArray());
         }
@@ -76,6 +84,7 @@ internal sealed class OtlpReceiver : IDisposable
         }
 
         call.Response.ContentType = "application/x-protobuf";
+        call.Response.Close();
     }
 
     private void Take(string path, byte[] body)
