@@ -83,6 +83,8 @@ internal sealed class OtlpReceiver : IDisposable
             Fault = fault;
         }
 
+        // The listener closes idle connections, and an export that begins at that moment would be lost.
+        call.Response.KeepAlive = false;
         call.Response.ContentType = "application/x-protobuf";
         call.Response.Close();
     }
