@@ -81,7 +81,9 @@ internal sealed partial class GridHybridCache
         TimeSpan lifetime = policy.LocalLifetime(policy.Expiration);
         if (!_isLeased || found != 0 || (!policy.WritesToGrid && lifetime <= TimeSpan.Zero))
             return new(found);
-        return _grid.AddTombstoneAsync(key, lifetime, token);
+
+        // A stored value replaces the tombstone, which must not stay for the value's lifetime if the factory fails.
+        return _grid.AddTombstoneAsync(key, policy.WritesToGrid ? TimeSpan.Zero : lifetime, token);
     }
 
     /// <summary>Keeps an entry in memory that is current while its key has a version.</summary>

@@ -1,5 +1,6 @@
 using Grid.Caching;
 using Grid.Caching.Hybrid;
+using Grid.Client;
 using Grid.Tests.Client.Near;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
@@ -77,6 +78,18 @@ public sealed class SlowFactoryTests : IAsyncDisposable
         _rig.Wait(70_000);
         CompleteLoad(load);
         Assert.Equal("old", Read(Create(), options: null));
+    }
+
+    [Fact]
+    public void A_failed_factory_leaves_only_a_brief_tombstone()
+    {
+        TimeSpan week = TimeSpan.FromDays(7);
+        Task<string> load = StartLoad(Create(), new() { Expiration = week, LocalCacheExpiration = week });
+        _query.SetException(new KeyNotFoundException());
+        Assert.Throws<KeyNotFoundException>(() => _rig.Run(new ValueTask<string>(load)));
+
+        GridEntry<byte[]> tombstone = _rig.Run(_rig.Connect().GetKeyspace(Keyspace).GetEntryAsync("kk"u8, cancellationToken: Token));
+        Assert.InRange(tombstone.ExpiresAt!.Value - _rig.Time.GetUtcNow(), TimeSpan.Zero, TimeSpan.FromMinutes(11));
     }
 
     private GridHybridCache Create()
