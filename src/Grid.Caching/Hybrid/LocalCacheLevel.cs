@@ -66,7 +66,12 @@ internal sealed class LocalCacheLevel<T>(long maxSize, TimeProvider time) : IDis
     public void PutUnwatched(string key, Stamp before, T item, ulong version, long size, TimeSpan lifetime)
     {
         if (lifetime <= TimeSpan.Zero || IsStale(key, before, version))
+        {
+            // The item is newer than the cached one, which must not be served until the watch reports the change.
+            RemoveOlder(key, version);
             return;
+        }
+
         Cached cached = new(item, version);
         _entries.Set(key, cached, new MemoryCacheEntryOptions { AbsoluteExpirationRelativeToNow = lifetime, Size = size });
         Interlocked.MemoryBarrier();
@@ -80,9 +85,7 @@ internal sealed class LocalCacheLevel<T>(long maxSize, TimeProvider time) : IDis
     public void OnChanged(string key, ulong version)
     {
         Interlocked.Exchange(ref _marks[SlotOf(key)], MarkOf(key, version));
-        if (_entries.TryGetValue(key, out object? found) && found is Cached cached && cached.Version < version)
-            _entries.Remove(key);
-        Interlocked.Increment(ref _revision);
+        RemoveOlder(key, version);
     }
 
     /// <summary>Invalidates all entries.</summary>
@@ -106,6 +109,13 @@ internal sealed class LocalCacheLevel<T>(long maxSize, TimeProvider time) : IDis
     }
 
     public void Dispose() => _entries.Dispose();
+
+    private void RemoveOlder(string key, ulong version)
+    {
+        if (_entries.TryGetValue(key, out object? found) && found is Cached cached && cached.Version < version)
+            _entries.Remove(key);
+        Interlocked.Increment(ref _revision);
+    }
 
     /// <summary>Returns whether an entry may have changed since the stamp, ignoring the write that produced this version.</summary>
     private bool IsStale(string key, Stamp before, ulong version)

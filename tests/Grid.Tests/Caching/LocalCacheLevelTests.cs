@@ -24,6 +24,20 @@ public sealed class LocalCacheLevelTests
         Assert.Distinct([first, second, level.Revision]);
     }
 
+    [Fact]
+    public void A_write_that_is_not_cached_still_removes_the_previous_value()
+    {
+        using LocalCacheLevel<int> level = new(1000, TimeProvider.System);
+        level.SetWatching(true);
+        level.Put("a", level.Begin("a"), 1, version: 1, size: 1, TimeSpan.FromMinutes(1));
+        LocalCacheLevel<int>.Stamp before = level.Begin("a");
+
+        // The watch reports the first write during the second one.
+        level.OnChanged("a", version: 1);
+        level.Put("a", before, 2, version: 2, size: 1, TimeSpan.FromMinutes(1));
+        Assert.False(level.TryGet("a", out _));
+    }
+
     /// <summary>After all change notifications have arrived, no stale value remains, however late a load completes.</summary>
     [Fact]
     public void No_stale_value_survives_its_change_notification() => Gen.UInt.Sample(
