@@ -13,6 +13,7 @@ COPY src/Grid.Formats/Grid.Formats.csproj src/Grid.Formats/packages.lock.json sr
 COPY src/Grid.Storage/Grid.Storage.csproj src/Grid.Storage/packages.lock.json src/Grid.Storage/
 COPY src/Grid.Replication/Grid.Replication.csproj src/Grid.Replication/packages.lock.json src/Grid.Replication/
 COPY src/Grid.Client/Grid.Client.csproj src/Grid.Client/packages.lock.json src/Grid.Client/
+COPY src/Grid.Client.Core/Grid.Client.Core.csproj src/Grid.Client.Core/packages.lock.json src/Grid.Client.Core/
 COPY src/Grid.Streams/Grid.Streams.csproj src/Grid.Streams/packages.lock.json src/Grid.Streams/
 COPY src/Grid.Commands/Grid.Commands.csproj src/Grid.Commands/packages.lock.json src/Grid.Commands/
 COPY src/Grid.Transport/Grid.Transport.csproj src/Grid.Transport/packages.lock.json src/Grid.Transport/
