@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Net;
+using System.Security.Cryptography.X509Certificates;
 
 namespace Grid.Client;
 
@@ -20,6 +21,10 @@ public enum GridEncryption
 /// Options for encryption and authentication, read from the <c>Security</c> configuration section by silos and clients. Connections use
 /// mutual TLS, so both ends present a certificate.
 /// </summary>
+/// <remarks>
+/// To take credentials from memory, set a provider, such as with <see cref="UseTokenProvider"/>. Grid calls it for each new connection, on
+/// any thread, so it should cache its result. Open connections keep the credentials with which they were opened.
+/// </remarks>
 public sealed class GridSecurityOptions
 {
     internal const string Section = "Security";
@@ -106,12 +111,66 @@ public sealed class GridSecurityOptions
     /// <summary>Whether to allow other machines to connect to a silo without encryption.</summary>
     public bool AllowInsecure { get; set; }
 
+    internal Func<CancellationToken, ValueTask<string>>? PasswordProvider { get; private set; }
+
+    internal Func<CancellationToken, ValueTask<string>>? TokenProvider { get; private set; }
+
+    internal Func<X509Certificate2Collection>? CertificateProvider { get; private set; }
+
+    internal Func<X509Certificate2Collection>? AuthorityProvider { get; private set; }
+
+    /// <summary>Whether this process has a certificate, from any source.</summary>
+    internal bool HasCertificate => Certificate.Length > 0 || CertificateProvider is not null;
+
+    /// <summary>Gets the password of <see cref="User"/> from a callback, in place of <see cref="UserPassword"/>.</summary>
+    /// <param name="provider">Returns the current password. If it throws, the connection fails and is retried.</param>
+    /// <returns>These options.</returns>
+    public GridSecurityOptions UsePasswordProvider(Func<CancellationToken, ValueTask<string>> provider)
+    {
+        ArgumentNullException.ThrowIfNull(provider);
+        PasswordProvider = provider;
+        return this;
+    }
+
+    /// <summary>Gets the token from a callback, in place of <see cref="TokenFile"/>. <see cref="User"/> must be empty.</summary>
+    /// <param name="provider">Returns a token that has not expired. If it throws, the connection fails and is retried.</param>
+    /// <returns>These options.</returns>
+    public GridSecurityOptions UseTokenProvider(Func<CancellationToken, ValueTask<string>> provider)
+    {
+        ArgumentNullException.ThrowIfNull(provider);
+        TokenProvider = provider;
+        return this;
+    }
+
+    /// <summary>Gets this process's certificate from a callback, in place of <see cref="Certificate"/>, and enables encryption.</summary>
+    /// <param name="provider">
+    /// Returns the certificate with its private key, and any intermediate certificates. It must not block. Grid copies the certificates and
+    /// does not dispose them. If a later call throws or returns an invalid certificate, Grid logs an error and keeps the previous one.
+    /// </param>
+    /// <returns>These options.</returns>
+    public GridSecurityOptions UseCertificateProvider(Func<X509Certificate2Collection> provider)
+    {
+        ArgumentNullException.ThrowIfNull(provider);
+        CertificateProvider = provider;
+        return this;
+    }
+
+    /// <summary>Gets the trusted CA certificates from a callback, in place of <see cref="Authority"/>.</summary>
+    /// <param name="provider">Returns at least one certificate. The rules of <see cref="UseCertificateProvider"/> apply.</param>
+    /// <returns>These options.</returns>
+    public GridSecurityOptions UseAuthorityProvider(Func<X509Certificate2Collection> provider)
+    {
+        ArgumentNullException.ThrowIfNull(provider);
+        AuthorityProvider = provider;
+        return this;
+    }
+
     /// <summary>
     /// Returns the warning for a silo that listens on an address, or null if it is encrypted, loopback or explicitly insecure.
     /// </summary>
     /// <param name="key">The setting that specifies the address.</param>
     /// <param name="address">The address.</param>
-    internal string? Exposure(string key, IPAddress address) => Certificate.Length > 0 || AllowInsecure || IPAddress.IsLoopback(address)
+    internal string? Exposure(string key, IPAddress address) => HasCertificate || AllowInsecure || IPAddress.IsLoopback(address)
         ? null
         : $"{key} is {address}, and nothing is encrypted: anyone who can reach the silo's ports can read and write all data. " +
             $"Set {Section}:{nameof(Certificate)}, or set {Section}:{nameof(AllowInsecure)} to true to accept this.";

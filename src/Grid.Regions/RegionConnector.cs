@@ -52,7 +52,7 @@ internal sealed class RegionConnector(
         string? authority = secrets.GetValueOrDefault(FollowSecrets.Authority);
         if (!url.IsEncrypted && (certificate ?? authority ?? url.ServerName) is not null)
             throw new FollowException($"Certificates and their name need an address that starts with {RegionUrl.Encrypted}://.");
-        if (url.IsEncrypted && own.Certificate.Length == 0 && (certificate is null || authority is null))
+        if (url.IsEncrypted && !own.HasCertificate && (certificate is null || authority is null))
             throw new FollowException("This cluster has no certificate for mutual TLS. Specify one, its key and the source's authority.");
         GridSecurityOptions options = new()
         {

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Options;
 namespace Grid.Client.Security;
 
 /// <summary>
-/// Reloads the certificates when their files change. If the new files are invalid, logs an error and keeps the previous certificates.
+/// Reloads the certificates when their files or providers change them. If the new ones are invalid, logs an error and keeps the previous.
 /// </summary>
 /// <remarks>Thread-safe. The files are checked on demand, because only new connections need a renewed certificate.</remarks>
 internal sealed partial class CertificateReloader(GridSecurityOptions options, ILogger logger)
@@ -23,8 +23,9 @@ internal sealed partial class CertificateReloader(GridSecurityOptions options, I
     /// <summary>The certificate whose upcoming expiry has been logged.</summary>
     private CertificateLifetime? _ending;
 
-    /// <summary>The minimum interval between checks of the files.</summary>
-    internal TimeSpan PollPeriod { get; init; } = TimeSpan.FromSeconds(1);
+    /// <summary>The minimum interval between checks. A provider is called for each connection.</summary>
+    internal TimeSpan PollPeriod { get; init; } =
+        options is { CertificateProvider: null, AuthorityProvider: null } ? TimeSpan.FromSeconds(1) : TimeSpan.Zero;
 
     /// <summary>Whether a renewed certificate must be valid for a silo.</summary>
     public bool IsSilo { get; set; }

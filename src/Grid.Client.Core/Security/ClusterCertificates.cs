@@ -37,17 +37,16 @@ internal sealed class ClusterCertificates
     /// <summary>The first to expire of the certificates and authorities whose renewal is overdue, or null if there is none.</summary>
     public CertificateLifetime? Ending => _lifetimes.Where(static lifetime => lifetime.IsEnding).MinBy(static lifetime => lifetime.Until);
 
-    /// <summary>Loads the certificates from their files or stores.</summary>
+    /// <summary>Loads the certificates from their files, stores or providers.</summary>
     /// <exception cref="OptionsValidationException">A setting is invalid. The message names the setting.</exception>
     public static ClusterCertificates Read(GridSecurityOptions options)
     {
         if (options.Name.Length > 0 && Uri.CheckHostName(options.Name) != UriHostNameType.Dns)
-            throw Wrong(nameof(options.Name), options.Name, "expected a DNS name");
+            throw Wrong(Describe(nameof(options.Name), options.Name), "expected a DNS name");
         X509Certificate2Collection between = new();
-        X509Certificate2 own = Read(nameof(options.Certificate), options.Certificate, () => ReadOwn(options, between));
-        string authority = AuthorityOf(options);
-        ClusterCertificates read = new(own, between, Read(nameof(options.Authority), authority, () => new TrustAnchors(ReadAuthorities(authority))));
-        return read.Fault(isSilo: false, "") is { } fault ? throw Wrong(nameof(options.Certificate), options.Certificate, fault) : read;
+        X509Certificate2 own = Read(DescribeOwn(options), () => ReadOwn(options, between));
+        ClusterCertificates read = new(own, between, Read(DescribeAuthority(options), () => new TrustAnchors(ReadAuthorities(options))));
+        return read.Fault(isSilo: false, "") is { } fault ? throw Wrong(DescribeOwn(options), fault) : read;
     }
 
     /// <summary>Returns certificates from PEM text. A part that is null comes from the files of <paramref name="defaults"/>.</summary>
@@ -66,9 +65,15 @@ internal sealed class ClusterCertificates
             authority is null ? files!.Anchors : new TrustAnchors(authorities));
     }
 
-    /// <summary>Returns a fingerprint that changes when the certificate files or stores change.</summary>
-    public static string StateOf(GridSecurityOptions options) => string.Join(' ', new[] { options.Certificate, KeyOf(options), AuthorityOf(options) }.Select(static place =>
-        StoredCertificates.AreNamedBy(place) ? StoredCertificates.StateOf(place) : StateOfFile(place)));
+    /// <summary>Returns a fingerprint that changes when the certificates of the files, stores or providers change.</summary>
+    public static string StateOf(GridSecurityOptions options)
+    {
+        string own = options.CertificateProvider is { } certificate
+            ? ProvidedCertificates.StateOf(certificate)
+            : $"{StateOf(options.Certificate)} {StateOf(KeyOf(options))}";
+        string trusted = options.AuthorityProvider is { } authority ? ProvidedCertificates.StateOf(authority) : StateOf(AuthorityOf(options));
+        return $"{own} {trusted}";
+    }
 
     /// <summary>Returns a clause that explains why peers would reject this process's certificate, or null if it is valid.</summary>
     /// <param name="isSilo">True for a silo, whose certificate must chain to the same authorities. Only silos need to trust the issuer of a
@@ -86,18 +91,21 @@ internal sealed class ClusterCertificates
             : Own.Issuer == previous.Own.Issuer && previous.TrustFault() is null ? TrustFault()
             : null;
         if (fault is not null)
-            throw Wrong(nameof(options.Certificate), options.Certificate, fault);
+            throw Wrong(DescribeOwn(options), fault);
     }
 
     private string? TrustFault() => Anchors.Refusal(Own, _between, CertificateUse.Client, "");
 
     private static X509Certificate2 ReadOwn(GridSecurityOptions options, X509Certificate2Collection between) =>
-        StoredCertificates.AreNamedBy(options.Certificate)
-            ? StoredCertificates.FindOwn(options.Certificate)
-            : CertificateFile.Load(options.Certificate, KeyOf(options), options.Password, between);
+        options.CertificateProvider is { } provider ? ProvidedCertificates.FindOwn(provider, between)
+        : StoredCertificates.AreNamedBy(options.Certificate) ? StoredCertificates.FindOwn(options.Certificate)
+        : CertificateFile.Load(options.Certificate, KeyOf(options), options.Password, between);
 
-    private static X509Certificate2Collection ReadAuthorities(string file)
+    private static X509Certificate2Collection ReadAuthorities(GridSecurityOptions options)
     {
+        if (options.AuthorityProvider is { } provider)
+            return ProvidedCertificates.Find(provider);
+        string file = AuthorityOf(options);
         X509Certificate2Collection authorities = new();
         if (file.Length == 0)
             throw new CryptographicException("it is required when the certificate comes from a store");
@@ -108,7 +116,7 @@ internal sealed class ClusterCertificates
         return authorities.Count > 0 ? authorities : throw new CryptographicException("it contains no certificate in PEM format");
     }
 
-    private static T Read<T>(string key, string file, Func<T> read)
+    private static T Read<T>(string source, Func<T> read)
     {
         try
         {
@@ -116,7 +124,7 @@ internal sealed class ClusterCertificates
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException or NotSupportedException)
         {
-            throw Wrong(key, file, failure.Message.TrimEnd('.'));
+            throw Wrong(source, failure.Message.TrimEnd('.'));
         }
     }
 
@@ -132,6 +140,9 @@ internal sealed class ClusterCertificates
     private static string AuthorityOf(GridSecurityOptions options) =>
         options.Authority.Length > 0 || StoredCertificates.AreNamedBy(options.Certificate) ? options.Authority : Path.Combine(Path.GetDirectoryName(options.Certificate) ?? "", "ca.crt");
 
+    private static string StateOf(string place) =>
+        StoredCertificates.AreNamedBy(place) ? StoredCertificates.StateOf(place) : StateOfFile(place);
+
     /// <summary>Includes the symbolic link target, which is what changes when Kubernetes updates a mounted secret.</summary>
     private static string StateOfFile(string file)
     {
@@ -146,7 +157,16 @@ internal sealed class ClusterCertificates
         }
     }
 
-    private static OptionsValidationException Wrong(string key, string value, string why) =>
-        new(GridSecurityOptions.Section, typeof(GridSecurityOptions),
-            [$"{GridSecurityOptions.Section}:{key} is {SecretText.Mask(value)}, which cannot be used: {SecretText.Mask(why)}."]);
+    private static string DescribeOwn(GridSecurityOptions options) => options.CertificateProvider is null
+        ? Describe(nameof(options.Certificate), options.Certificate)
+        : $"The provider of {nameof(options.UseCertificateProvider)}";
+
+    private static string DescribeAuthority(GridSecurityOptions options) => options.AuthorityProvider is null
+        ? Describe(nameof(options.Authority), AuthorityOf(options))
+        : $"The provider of {nameof(options.UseAuthorityProvider)}";
+
+    private static string Describe(string key, string value) => $"{GridSecurityOptions.Section}:{key} is {SecretText.Mask(value)}, which";
+
+    private static OptionsValidationException Wrong(string source, string why) =>
+        new(GridSecurityOptions.Section, typeof(GridSecurityOptions), [$"{source} cannot be used: {SecretText.Mask(why)}."]);
 }

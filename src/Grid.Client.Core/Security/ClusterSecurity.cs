@@ -15,7 +15,7 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
     private const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
     private const int MaxReported = 10;
 
-    private readonly GridSecurityOptions _options = options.Value;
+    private readonly GridSecurityOptions _options = ProviderConflicts.Check(options.Value);
     private readonly CertificateReloader _certificates = new(options.Value, logger);
     private readonly HashSet<string> _reported = [];
     private readonly OverdueCertificates _clients = new();
@@ -33,7 +33,7 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
     private ClusterCertificates Certificates => FixedCertificates ?? _certificates.Current;
 
     /// <summary>Whether a certificate is configured.</summary>
-    public bool IsOn => _options.Certificate.Length > 0;
+    public bool IsOn => _options.HasCertificate;
 
     /// <summary>Whether outgoing connections are encrypted.</summary>
     public bool Connects => IsOn && _options.Encryption != GridEncryption.Accepted;
@@ -49,6 +49,16 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
 
     /// <summary>The certificates that clients have recently presented although their renewal is overdue.</summary>
     public CertificateLifetime[] OverdueClients => _clients.Get(DateTime.UtcNow);
+
+    /// <summary>Loads a client's certificates and finds its token file, so that a wrong setting fails before any connection.</summary>
+    /// <exception cref="OptionsValidationException">A setting is invalid.</exception>
+    public void Validate()
+    {
+        if (IsOn)
+            _ = Certificates;
+        if (_options is { User: "", TokenFile.Length: > 0 } && !File.Exists(_options.TokenFile))
+            throw new OptionsValidationException(GridSecurityOptions.Section, typeof(GridSecurityOptions), [MissingTokenFile]);
+    }
 
     /// <summary>Declares that this process is a silo, so that renewed certificates must pass <see cref="FaultAsSilo"/>.</summary>
     public void UseAsSilo() => _certificates.IsSilo = true;

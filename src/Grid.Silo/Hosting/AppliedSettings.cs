@@ -19,5 +19,5 @@ internal sealed record AppliedSettings(GridOptions Grid)
     public Func<string, bool> BypassesStorage { get; init; } = static _ => false;
 
     /// <summary>Whether connections are in plaintext without the operator's consent.</summary>
-    public bool LacksEncryption => Security is { Certificate: "", AllowInsecure: false } && !HasConnectionMiddleware;
+    public bool LacksEncryption => Security is { HasCertificate: false, AllowInsecure: false } && !HasConnectionMiddleware;
 }

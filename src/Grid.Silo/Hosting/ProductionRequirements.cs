@@ -55,7 +55,7 @@ internal sealed record ProductionRequirements
             yield return seeds;
         if (CheckAddress() is { } address)
             yield return address;
-        if (Security.Certificate.Length == 0 && !Security.AllowInsecure)
+        if (!Security.HasCertificate && !Security.AllowInsecure)
             yield return "Encryption: set Security:Certificate, or set Security:AllowInsecure to true if the network is trusted.";
     }
 

@@ -30,16 +30,16 @@ internal sealed record Safeguard(string Section, string Name, Func<string, Appli
         new(SiloSection.Section, nameof(SiloSection.Zone), static (_, applied) => applied.Zone is ""),
         new(SiloSection.Section, nameof(SiloSection.Address), static (value, applied) =>
             IsLoopback(value) && applied.Address is { } address && !IPAddress.IsLoopback(address)),
-        new(SecuritySection, nameof(GridSecurityOptions.Certificate), static (_, applied) => applied.Security is { Certificate: "" })
+        new(SecuritySection, nameof(GridSecurityOptions.Certificate), static (_, applied) => applied.Security is { HasCertificate: false })
         {
             IsDistinctive = true,
         },
         new(SecuritySection, nameof(GridSecurityOptions.Encryption), static (value, applied) =>
             IsRequired(value) && applied.Security is { Encryption: not GridEncryption.Required }),
         new(SecuritySection, nameof(GridSecurityOptions.Authority), static (value, applied) =>
-            IsCertificate(value) && applied.Security is { Certificate: not "", Authority: "" }),
+            IsCertificate(value) && applied.Security is { HasCertificate: true, Authority: "", AuthorityProvider: null }),
         new(SecuritySection, nameof(GridSecurityOptions.Name), static (_, applied) =>
-            applied.Security is { Certificate: not "", Name: "" }),
+            applied.Security is { HasCertificate: true, Name: "" }),
         new(SecuritySection, nameof(GridSecurityOptions.Administrator), static (_, applied) => applied.Security is { Administrator: "" }),
         new(SecuritySection, nameof(GridSecurityOptions.AdministratorPassword), static (value, applied) =>
             applied.Security is { AdministratorPassword: "" } && PasswordHash.IsHash(value))

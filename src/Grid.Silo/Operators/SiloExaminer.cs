@@ -52,10 +52,10 @@ internal sealed class SiloExaminer(
             DescriptorsOpen = ProcessFacts.DescriptorsOpen(),
             DescriptorsMax = ProcessFacts.DescriptorsMax(),
             StopGraceSeconds = grace.Value.StopGraceSeconds,
-            Encryption = security.Value.Certificate.Length == 0 ? "" : $"{security.Value.Encryption}",
+            Encryption = security.Value.HasCertificate ? $"{security.Value.Encryption}" : "",
             Settings = Texts(settings.Current),
             Users = callers.Users.Count,
-            Administrators = callers.Users.CountAdministrators(byPasswordOnly: security.Value is { Certificate.Length: 0, TokenKeys.Length: 0 }),
+            Administrators = callers.Users.CountAdministrators(byPasswordOnly: security.Value is { HasCertificate: false, TokenKeys: "" }),
         };
     }
 

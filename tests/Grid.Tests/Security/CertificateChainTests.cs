@@ -169,7 +169,8 @@ public sealed class CertificateChainTests : IDisposable
         GridSecurityOptions command = new SettingsReader(configuration).Read("Security", new GridSecurityOptions());
         foreach (GridSecurityOptions options in new[] { command, new() { User = "shop\n", UserPassword = given } })
         {
-            using MemoryStream login = new(new ClusterSecurity(Options.Create(options), NullLogger<ClusterSecurity>.Instance).MakeLogin());
+            ClusterSecurity security = new(Options.Create(options), NullLogger<ClusterSecurity>.Instance);
+            using MemoryStream login = new(await security.MakeLoginAsync(Token));
             Assert.Equal(("shop", " pass word "), await LoginFrame.ReadLoginAsync(PipeReader.Create(login), Token));
         }
     }

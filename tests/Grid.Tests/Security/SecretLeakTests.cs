@@ -51,7 +51,7 @@ public sealed class SecretLeakTests : IDisposable
     }
 
     [Fact]
-    public void A_key_or_a_token_in_place_of_its_path_is_hidden_in_any_form()
+    public async Task A_key_or_a_token_in_place_of_its_path_is_hidden_in_any_form()
     {
         string certificate = new TestAuthority(_home.FullName).Issue("silo");
         GridSecurityOptions options = new() { Certificate = certificate, Key = Mark, TokenFile = Mark };
@@ -60,7 +60,8 @@ public sealed class SecretLeakTests : IDisposable
             new() { ["Security:Certificate"] = certificate, ["Security:Key"] = Mark, ["Security:TokenFile"] = Mark };
 
         string key = Assert.Throws<OptionsValidationException>(() => security.Description).ToString();
-        string token = Assert.Throws<FileNotFoundException>(security.MakeLogin).ToString();
+        string token = (await Assert.ThrowsAsync<FileNotFoundException>(
+            () => security.MakeLoginAsync(CancellationToken.None).AsTask())).ToString();
 
         Assert.Contains("Security:Key is not the path of a file", key);
         Assert.Contains("Security:TokenFile is not the path of a file", token);
