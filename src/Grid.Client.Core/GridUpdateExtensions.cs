@@ -1,3 +1,4 @@
+using Grid.Client.Operations;
 using Grid.Client.TypeChanges;
 using Grid.Formats;
 
@@ -41,17 +42,18 @@ public static class GridUpdateExtensions
         ArgumentNullException.ThrowIfNull(keyspace);
         ArgumentNullException.ThrowIfNull(update);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxAttempts);
+        CallbackContext.Enter();
         CallOptions linearizable = options with { ReadMode = ReadMode.Linearizable };
         for (int attempt = 0; attempt < maxAttempts; attempt++)
         {
             // The first retry is immediate. Random delays then separate the writers that keep colliding.
             if (attempt > 1)
-                await Task.Delay(Backoff.GetDelay(attempt) * Random.Shared.NextDouble(), cancellationToken);
+                await Task.Delay(Backoff.GetDelay(attempt) * Random.Shared.NextDouble(), cancellationToken).ConfigureAwait(true);
             using UpdateScope.Lifetime scope = UpdateScope.BeginFor<TValue>();
-            GridEntry<TValue> old = await keyspace.GetEntryAsync(key, linearizable, cancellationToken);
+            GridEntry<TValue> old = await keyspace.GetEntryAsync(key, linearizable, cancellationToken).ConfigureAwait(true);
             TValue value = update(new GridValue<TValue>(old.Found, old.Value));
             SetOptions unchanged = old.Found ? SetOptions.IfVersion(old.Version) with { KeepTimeToLive = true } : SetOptions.IfAbsent;
-            if ((await keyspace.SetAsync(key, value, unchanged, options, cancellationToken)).Applied)
+            if ((await keyspace.SetAsync(key, value, unchanged, options, cancellationToken).ConfigureAwait(true)).Applied)
                 return value;
         }
 

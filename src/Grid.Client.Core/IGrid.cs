@@ -77,7 +77,7 @@ public interface IGrid
 
         async Task<bool> RunAsync(IGridTransaction transaction)
         {
-            await body(transaction);
+            await body(transaction).ConfigureAwait(false);
             return true;
         }
     }

@@ -109,9 +109,11 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
         try
         {
             if (_connections[connectionId] is { } local)
-                completion = await InvokeAsync(local, pending, new SerializedHubMessage(invocation), cancellationToken);
-            else if (await RequestAsync(pending, new(BackplaneMessageKind.Invoke) { Encodings = Encode(invocation) }, cancellationToken))
-                completion = await pending.Task.WaitAsync(cancellationToken);
+                completion = await InvokeAsync(local, pending, new SerializedHubMessage(invocation), cancellationToken)
+                    .ConfigureAwait(false);
+            else if (await RequestAsync(pending, new(BackplaneMessageKind.Invoke) { Encodings = Encode(invocation) }, cancellationToken)
+                .ConfigureAwait(false))
+                completion = await pending.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
             else
                 throw new IOException($"Connection '{connectionId}' does not exist.");
         }
@@ -184,9 +186,9 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
     /// <summary>Sends a request to the server of a connection, and returns whether there is one.</summary>
     private async Task<bool> RequestAsync(PendingResults.Pending pending, BackplaneMessage request, CancellationToken cancellation)
     {
-        await _subscriptions.JoinAsync(ServerTopic(_server), connection: null).WaitAsync(cancellation);
+        await _subscriptions.JoinAsync(ServerTopic(_server), connection: null).WaitAsync(cancellation).ConfigureAwait(false);
         byte[] message = (request with { Id = pending.Id, Server = _server }).ToBytes();
-        return await PublishAsync(ConnectionTopic(pending.ConnectionId), message, cancellation) > 0;
+        return await PublishAsync(ConnectionTopic(pending.ConnectionId), message, cancellation).ConfigureAwait(false) > 0;
     }
 
     private Task<int> RespondAsync(BackplaneMessage request, params SerializedMessage[] result) => PublishAsync(
@@ -198,13 +200,13 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
         ArgumentNullException.ThrowIfNull(group);
         if (_connections[connectionId] is { } local)
         {
-            await ChangeGroupAsync(change, local, group).WaitAsync(cancellation);
+            await ChangeGroupAsync(change, local, group).WaitAsync(cancellation).ConfigureAwait(false);
             return;
         }
 
         using PendingResults.Pending pending = _pending.Add(NewId(), connectionId, typeof(RawResult));
-        if (await RequestAsync(pending, new BackplaneMessage(change) { Group = group }, cancellation))
-            await pending.Task.WaitAsync(_acknowledgementTimeout, cancellation);
+        if (await RequestAsync(pending, new BackplaneMessage(change) { Group = group }, cancellation).ConfigureAwait(false))
+            await pending.Task.WaitAsync(_acknowledgementTimeout, cancellation).ConfigureAwait(false);
     }
 
     private Task ChangeGroupAsync(BackplaneMessageKind change, HubConnectionContext connection, string group) =>
@@ -221,15 +223,16 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
         using CancellationTokenSource timeout = new(MaxLeaveDelay);
         try
         {
-            await PublishAsync(topic, new BackplaneMessage(BackplaneMessageKind.Response) { Id = marker.Id }.ToBytes(), timeout.Token);
-            await marker.Task.WaitAsync(timeout.Token);
+            await PublishAsync(topic, new BackplaneMessage(BackplaneMessageKind.Response) { Id = marker.Id }.ToBytes(), timeout.Token)
+                .ConfigureAwait(false);
+            await marker.Task.WaitAsync(timeout.Token).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is GridException or OperationCanceledException)
         {
             // Messages can be lost in an outage, but the connection must still leave.
         }
 
-        await _subscriptions.LeaveAsync(topic, connection);
+        await _subscriptions.LeaveAsync(topic, connection).ConfigureAwait(false);
     }
 
     /// <summary>Calls a client of this server, and returns its result, or null if it disconnects.</summary>
@@ -237,8 +240,8 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
         HubConnectionContext connection, PendingResults.Pending pending, SerializedHubMessage invocation, CancellationToken cancellation)
     {
         using CancellationTokenRegistration closed = connection.ConnectionAborted.Register(() => pending.TrySetResult(null));
-        await connection.WriteAsync(invocation, cancellation);
-        return await pending.Task.WaitAsync(cancellation);
+        await connection.WriteAsync(invocation, cancellation).ConfigureAwait(false);
+        return await pending.Task.WaitAsync(cancellation).ConfigureAwait(false);
     }
 
     private async Task HandleAsync(BackplaneMessage message, HubConnectionContext[] connections)
@@ -249,7 +252,7 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
                 SerializedHubMessage serialized = new(message.Encodings);
                 await Task.WhenAll(connections
                     .Where(connection => !message.Excluded.Contains(connection.ConnectionId))
-                    .Select(connection => connection.WriteAsync(serialized).AsTask()));
+                    .Select(connection => connection.WriteAsync(serialized).AsTask())).ConfigureAwait(false);
                 break;
             case BackplaneMessageKind.Invoke when connections is [HubConnectionContext connection]:
                 // The client may need further messages before it responds.
@@ -257,8 +260,8 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
                 break;
             case BackplaneMessageKind.AddToGroup or BackplaneMessageKind.RemoveFromGroup or BackplaneMessageKind.Invoke:
                 foreach (HubConnectionContext connection in connections)
-                    await ChangeGroupAsync(message.Kind, connection, message.Group);
-                await RespondAsync(message);
+                    await ChangeGroupAsync(message.Kind, connection, message.Group).ConfigureAwait(false);
+                await RespondAsync(message).ConfigureAwait(false);
                 break;
             case BackplaneMessageKind.Response when _pending.Find(message.Id) is { } pending:
                 pending.TrySetResult(message.Encodings is [SerializedMessage result] ? Decode(message.Id, result) : null);
@@ -272,9 +275,11 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
         try
         {
             using PendingResults.Pending pending = _pending.Add(request.Id, connection.ConnectionId, typeof(RawResult));
-            CompletionMessage? completion = await InvokeAsync(connection, pending, new SerializedHubMessage(request.Encodings), default);
+            CompletionMessage? completion = await InvokeAsync(connection, pending, new SerializedHubMessage(request.Encodings), default)
+                .ConfigureAwait(false);
             await RespondAsync(
-                request, completion is null ? [] : [new SerializedMessage(connection.Protocol.Name, connection.Protocol.GetMessageBytes(completion))]);
+                request, completion is null ? [] : [new SerializedMessage(connection.Protocol.Name, connection.Protocol.GetMessageBytes(completion))])
+                    .ConfigureAwait(false);
         }
         catch (Exception failure)
         {

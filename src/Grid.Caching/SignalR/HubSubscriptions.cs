@@ -84,12 +84,12 @@ internal sealed partial class HubSubscriptions(IGrid grid, Func<BackplaneMessage
             return;
         await ((Task)subscribing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         if (subscribing.IsCompletedSuccessfully)
-            await subscribing.Result.DisposeAsync();
+            await subscribing.Result.DisposeAsync().ConfigureAwait(false);
     }
 
     private async Task<ITopicSubscription<byte[]>> SubscribeAsync(string topic, Listeners listeners)
     {
-        ITopicSubscription<byte[]> subscription = await grid.GetTopic<byte[]>(topic).SubscribeAsync();
+        ITopicSubscription<byte[]> subscription = await grid.GetTopic<byte[]>(topic).SubscribeAsync().ConfigureAwait(false);
         _ = ReadAsync(topic, subscription, listeners);
         return subscription;
     }
@@ -98,12 +98,12 @@ internal sealed partial class HubSubscriptions(IGrid grid, Func<BackplaneMessage
     {
         try
         {
-            await foreach (TopicMessage<byte[]> message in subscription)
+            await foreach (TopicMessage<byte[]> message in subscription.ConfigureAwait(false))
             {
                 if (message.IsGap)
                     LogGap(topic);
                 else
-                    await HandleAsync(message, ConnectionsOf(listeners));
+                    await HandleAsync(message, ConnectionsOf(listeners)).ConfigureAwait(false);
             }
         }
         catch (GridException failure)
@@ -125,7 +125,7 @@ internal sealed partial class HubSubscriptions(IGrid grid, Func<BackplaneMessage
     {
         try
         {
-            await handle(BackplaneMessage.Parse(message.Value), connections);
+            await handle(BackplaneMessage.Parse(message.Value), connections).ConfigureAwait(false);
         }
         catch (Exception failure)
         {

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Client.Security;
 using Grid.Client.Serialization;
@@ -148,10 +149,11 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
         CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(factory);
-        GridEntry<byte[]> there = await GetEntryAsync(key.Span, options, cancellationToken);
+        CallbackContext.Enter();
+        GridEntry<byte[]> there = await GetEntryAsync(key.Span, options, cancellationToken).ConfigureAwait(true);
         if (there.Found)
             return new(there.Value!, false, there.Version);
-        return await MakeAsync(key, state, factory, timeToLive, options, cancellationToken);
+        return await MakeAsync(key, state, factory, timeToLive, options, cancellationToken).ConfigureAwait(true);
     }
 
     public ValueTask<long> IncrementAsync(
@@ -237,8 +239,8 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
             token => GetEntryAsync(key.Span, options with { ReadMode = ReadMode.Linearizable }, token),
             async token =>
             {
-                byte[] value = await factory(state, token);
-                return await GetOrAddAsync(key.Span, value, timeToLive, options, token);
+                byte[] value = await factory(state, token).ConfigureAwait(true);
+                return await GetOrAddAsync(key.Span, value, timeToLive, options, token).ConfigureAwait(true);
             },
             cancellationToken);
 

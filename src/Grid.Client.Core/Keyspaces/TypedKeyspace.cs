@@ -121,10 +121,11 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
         CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(factory);
-        GridEntry<TValue> there = await GetEntryAsync(key, options, cancellationToken);
+        CallbackContext.Enter();
+        GridEntry<TValue> there = await GetEntryAsync(key, options, cancellationToken).ConfigureAwait(true);
         if (there.Found)
             return new(there.Value!, false, there.Version);
-        return await MakeAsync(key, state, factory, timeToLive, options, cancellationToken);
+        return await MakeAsync(key, state, factory, timeToLive, options, cancellationToken).ConfigureAwait(true);
     }
 
     public ValueTask<long> IncrementAsync(TKey key, long delta, TimeSpan? timeToLive, CallOptions options, CancellationToken cancellationToken)
@@ -256,8 +257,8 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
             token => GetEntryAsync(key, options with { ReadMode = ReadMode.Linearizable }, token),
             async token =>
             {
-                TValue value = await factory(state, token);
-                return await GetOrAddAsync(key, value, timeToLive, options, token);
+                TValue value = await factory(state, token).ConfigureAwait(true);
+                return await GetOrAddAsync(key, value, timeToLive, options, token).ConfigureAwait(true);
             },
             cancellationToken);
 

@@ -2,7 +2,7 @@ namespace Grid.Client.Operations;
 
 /// <summary>A get-or-add factory call in progress. One caller runs the factory for a missing key while the others wait.</summary>
 /// <remarks>
-/// <para>The factory runs in its caller's context. Its token is cancelled when no caller is waiting for the value.</para>
+/// <para>The factory runs in the <see cref="CallbackContext"/>. Its token is cancelled when no caller is waiting for the value.</para>
 /// <para>The lock of <see cref="PendingFactoryCalls"/> guards all state except the task.</para>
 /// </remarks>
 internal sealed class PendingFactoryCall(PendingFactoryCall? outer, CancellationTokenSource abandoned, CancellationToken maker)
@@ -49,20 +49,20 @@ internal sealed class PendingFactoryCalls
         {
             (PendingFactoryCall making, bool isMaker) = Join(place, cancellationToken);
             if (isMaker)
-                return await WaitForOwnAsync(place, making, MakeAsync(place, making, read, make), cancellationToken);
+                return await WaitForOwnAsync(place, making, MakeAsync(place, making, read, make), cancellationToken).ConfigureAwait(true);
 
             // A factory that requests its own key would deadlock.
             if (IsWithin(making))
             {
                 Leave(place, making);
-                return await make(cancellationToken);
+                return await make(cancellationToken).ConfigureAwait(true);
             }
 
-            if (!await WaitAsync(place, making, cancellationToken))
+            if (!await WaitAsync(place, making, cancellationToken).ConfigureAwait(true))
                 continue;
 
             // Read again so that each caller gets its own instance of the value.
-            GridEntry<T> there = await read(cancellationToken);
+            GridEntry<T> there = await read(cancellationToken).ConfigureAwait(true);
             if (there.Found)
                 return new(there.Value!, false, there.Version);
         }
@@ -89,8 +89,9 @@ internal sealed class PendingFactoryCalls
         try
         {
             // Another caller may have added the value since this caller's first read.
-            GridEntry<T> there = await read(making.Abandoned.Token);
-            GetOrAddResult<T> result = there.Found ? new(there.Value!, false, there.Version) : await make(making.Abandoned.Token);
+            GridEntry<T> there = await read(making.Abandoned.Token).ConfigureAwait(true);
+            GetOrAddResult<T> result = there.Found ? new(there.Value!, false, there.Version) : await make(making.Abandoned.Token)
+                .ConfigureAwait(true);
             End(place, making);
             making.Over.SetResult();
             return result;
@@ -109,12 +110,12 @@ internal sealed class PendingFactoryCalls
     {
         try
         {
-            return await own.WaitAsync(cancellationToken);
+            return await own.WaitAsync(cancellationToken).ConfigureAwait(true);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             if (Leave(place, making))
-                return await UntilEndedAsync(own, cancellationToken);
+                return await UntilEndedAsync(own, cancellationToken).ConfigureAwait(true);
 
             // The waiting callers receive any failure. Observe it here so that it is not reported as unobserved.
             _ = own.ContinueWith(static made => made.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
@@ -127,7 +128,7 @@ internal sealed class PendingFactoryCalls
     {
         try
         {
-            return await own;
+            return await own.ConfigureAwait(true);
         }
         catch (OperationCanceledException cancelled)
         {
@@ -140,7 +141,7 @@ internal sealed class PendingFactoryCalls
     {
         try
         {
-            await making.Over.Task.WaitAsync(cancellationToken);
+            await making.Over.Task.WaitAsync(cancellationToken).ConfigureAwait(true);
             return true;
         }
         catch (Exception) when (making.Over.Task.IsCompleted && !cancellationToken.IsCancellationRequested && making.IsOwnerCancelled)

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
+using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Formats;
 using Grid.Transport.Telemetry;
@@ -9,8 +10,7 @@ namespace Grid.Client.Transactions;
 /// <summary>One interactive transaction, which runs its delegate until an attempt commits. Not thread-safe.</summary>
 /// <remarks>
 /// Attempts are optimistic. A transaction queues behind its rivals in the same client (<see cref="RivalQueue"/>), and reserves its keys
-/// if it keeps losing to others (<see cref="KeyReservation"/>). The awaits keep the caller's context, so that in a grain every attempt runs
-/// on the grain's scheduler.
+/// if it keeps losing to others (<see cref="KeyReservation"/>). Every attempt runs in the <see cref="CallbackContext"/>.
 /// </remarks>
 internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOptions options, Activity? span, CancellationToken token)
     : IDisposable
@@ -33,6 +33,7 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
 
     public async ValueTask<T> RunAsync<T>(Func<IGridTransaction, Task<T>> body)
     {
+        CallbackContext.Enter();
         while (true)
         {
             token.ThrowIfCancellationRequested();
@@ -43,11 +44,11 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
             span?.SetTag(GridAttributes.TransactionAttempts, _attempts);
             try
             {
-                (T result, ExceptionDispatchInfo? failure) = await RunBodyAsync(body, attempt);
-                if (attempt.Conflict is null && failure is null && await WaitedForRivalsAsync(attempt))
+                (T result, ExceptionDispatchInfo? failure) = await RunBodyAsync(body, attempt).ConfigureAwait(true);
+                if (attempt.Conflict is null && failure is null && await WaitedForRivalsAsync(attempt).ConfigureAwait(true))
                     continue;
                 if (attempt.Conflict is null)
-                    await (failure is null ? attempt.CommitAsync(options.Durability) : attempt.ValidateAsync());
+                    await (failure is null ? attempt.CommitAsync(options.Durability) : attempt.ValidateAsync()).ConfigureAwait(true);
                 if (attempt.Conflict is null)
                 {
                     failure?.Throw();
@@ -58,11 +59,11 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
                 when (failure is { IsOutage: true, IsRejected: false } && MayRetry && Elapsed < _dispatcher.Options.Timeout)
             {
                 // A failover can fail a request early, without an effect, to keep the client's order.
-                await BackOffAsync(_attempts);
+                await BackOffAsync(_attempts).ConfigureAwait(true);
                 continue;
             }
 
-            await PrepareRetryAsync(attempt, attempt.Conflict.Value, Elapsed - began);
+            await PrepareRetryAsync(attempt, attempt.Conflict.Value, Elapsed - began).ConfigureAwait(true);
         }
     }
 
@@ -81,7 +82,7 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
         ExceptionDispatchInfo? failure = null;
         try
         {
-            result = await body(attempt);
+            result = await body(attempt).ConfigureAwait(true);
         }
         catch (Exception thrown)
         {
@@ -90,7 +91,7 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
 
         bool isComplete = attempt.End();
         if (failure is null && attempt.Conflict is null)
-            await attempt.Dependencies.WaitAsync(token);
+            await attempt.Dependencies.WaitAsync(token).ConfigureAwait(true);
         token.ThrowIfCancellationRequested();
         return failure is not null || isComplete
             ? (result, failure)
@@ -117,11 +118,11 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
         if (!MayRetry)
             throw GaveUp(conflict);
         if (++_conflicts >= TransactionRunner.OptimisticAttempts && _reservation is null)
-            _reservation = await runner.TakeTurnAsync(options.Timeout - Elapsed, token) ?? throw GaveUp(conflict);
+            _reservation = await runner.TakeTurnAsync(options.Timeout - Elapsed, token).ConfigureAwait(true) ?? throw GaveUp(conflict);
         if (_reservation is not null)
-            await _reservation.RenewAsync([conflict, .. attempt.Reads.Select(EntryName.Of)], duration, token);
+            await _reservation.RenewAsync([conflict, .. attempt.Reads.Select(EntryName.Of)], duration, token).ConfigureAwait(true);
         else if (_conflicts > 1)
-            await BackOffAsync(_conflicts);
+            await BackOffAsync(_conflicts).ConfigureAwait(true);
     }
 
     /// <summary>Waits for any part of the delay, not at least half of it, so that one of the rivals retries soon.</summary>

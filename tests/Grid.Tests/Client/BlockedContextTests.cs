@@ -1,0 +1,82 @@
+using Grid.Caching;
+using Grid.Client;
+using Grid.Testing;
+using Grid.WorkQueues;
+using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.Caching.Hybrid;
+using Microsoft.Extensions.DependencyInjection;
+using Xunit;
+
+namespace Grid.Tests.Client;
+
+/// <summary>Tests that a UI thread can block on each kind of call, because nothing is posted to its synchronization context.</summary>
+public sealed class BlockedContextTests
+{
+    [Fact]
+    public async Task No_call_posts_to_the_context_of_a_thread_that_blocks_on_it()
+    {
+        await using InProcessGrid grid = new();
+        await using ServiceProvider services = new ServiceCollection()
+            .AddSingleton<IGrid>(grid).AddGridDistributedCache().AddGridHybridCache().BuildServiceProvider();
+        BlockedContext context = new();
+
+        await Task.Factory.StartNew(
+            () =>
+            {
+                SynchronizationContext.SetSynchronizationContext(context);
+                foreach ((string name, Func<Task> call) in CallsOf(grid, services))
+                {
+                    call().GetAwaiter().GetResult();
+                    Assert.True(context.Posts == 0, $"{name} has posted to the context.");
+                    Assert.Same(context, SynchronizationContext.Current);
+                }
+            },
+            TestContext.Current.CancellationToken,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default);
+    }
+
+    /// <summary>The delegates yield, as an application's do when they await I/O.</summary>
+    private static Dictionary<string, Func<Task>> CallsOf(IGrid grid, IServiceProvider services)
+    {
+        IKeyspace<string, string> keys = grid.GetKeyspace<string, string>("keys");
+        IKeyspace raw = grid.GetKeyspace("raw");
+        return new()
+        {
+            ["set"] = () => keys.SetAsync("a", "1").AsTask(),
+            ["get"] = () => keys.GetAsync("a").AsTask(),
+            ["scan"] = () => keys.ScanAsync().ToListAsync().AsTask(),
+            ["update"] = () => keys.UpdateAsync("a", _ => SynchronizationContext.Current is null ? "2" : throw new InvalidOperationException())
+                .AsTask(),
+            ["get or add"] = () => keys.GetOrAddAsync("b", "value", static (value, _) => YieldAsync(value)).AsTask(),
+            ["raw get or add"] = () => raw.GetOrAddAsync("b"u8.ToArray(), new byte[1], static (value, _) => YieldAsync(value)).AsTask(),
+            ["transaction"] = () => grid.RunTransactionAsync(async transaction => transaction.Set(keys, "c", await YieldAsync("3"))).AsTask(),
+            ["collection"] = () => raw.GetList<string>("list").PushAsync("a").AsTask(),
+            ["topic"] = () => grid.GetTopic<string>("topic").PublishAsync("a").AsTask(),
+            ["lock"] = async () => await (await grid.GetLock("lock").AcquireAsync().ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false),
+            ["work queue"] = () => grid.GetWorkQueue<string>("jobs").EnqueueAsync("a").AsTask(),
+            ["distributed cache"] = () => services.GetRequiredService<IDistributedCache>().SetStringAsync("a", "1"),
+            ["hybrid cache"] = () => services.GetRequiredService<HybridCache>().GetOrCreateAsync("a", static _ => new ValueTask<int>(1)).AsTask(),
+        };
+    }
+
+    private static async ValueTask<T> YieldAsync<T>(T value)
+    {
+        await Task.Yield();
+        return value;
+    }
+
+    /// <summary>Counts the posts that would deadlock, and runs them elsewhere, so that the test fails instead of hanging.</summary>
+    private sealed class BlockedContext : SynchronizationContext
+    {
+        private int _posts;
+
+        public int Posts => Volatile.Read(ref _posts);
+
+        public override void Post(SendOrPostCallback d, object? state)
+        {
+            Interlocked.Increment(ref _posts);
+            base.Post(d, state);
+        }
+    }
+}
