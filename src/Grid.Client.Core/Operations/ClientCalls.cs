@@ -18,6 +18,9 @@ internal sealed class ClientCalls(IWorkQueue work, ClientMeter meter)
     /// <summary>Receives the error and the timeout in milliseconds of each failed call, before its caller resumes.</summary>
     public Action<GridException, int>? OnFailed { get; set; }
 
+    /// <summary>The delays of the thread pool, or null if the client runs on other threads or in virtual time.</summary>
+    public PoolDelay? PoolDelay { get; set; }
+
     /// <summary>A counter of the calls that completed while their operations were still in batches.</summary>
     public int AbandonedStamp => Volatile.Read(ref _abandonedStamp);
 

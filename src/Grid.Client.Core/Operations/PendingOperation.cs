@@ -88,6 +88,9 @@ internal abstract class PendingOperation
     /// <summary>Completes the caller's task. The completing thread must not use this object afterwards.</summary>
     public abstract void Signal();
 
+    /// <inheritdoc cref="PoolDelay.Describe"/>
+    public string DescribeStarvation() => _calls?.PoolDelay?.Describe(Settings.TimeoutMs) ?? "";
+
     /// <summary>Initializes the call and registers for cancellation. Its span is named after the command, or else the kind.</summary>
     public void Begin(
         ClientCalls calls,

@@ -24,11 +24,12 @@ internal static class PipelineErrors
     {
         string what = What(operation, shard);
         string within = $"within {operation.Settings.TimeoutMs} ms";
+        string starvation = operation.DescribeStarvation();
         if (unknown && operation.IsWrite)
         {
             return new GridIndeterminateException(
                 $"{what} was sent, but no reply arrived {within}, so it may have taken effect. Read the entry before retrying." +
-                Cause(failureReason, " Last error: "), failureReason?.Fault)
+                starvation + Cause(failureReason, " Last error: "), failureReason?.Fault)
             { Shard = shard, Keyspace = operation.Keyspace, IsUnanswered = true };
         }
 
@@ -42,12 +43,13 @@ internal static class PipelineErrors
             _ when failureReason is null => Late(),
             _ => new GridUnavailableException(
                 $"{what} found no available primary {within}{Unchanged(operation)}. Run `grid status` to see the shard's state." +
-                Cause(failureReason, " Last error: "), failureReason.Fault)
+                starvation + Cause(failureReason, " Last error: "), failureReason.Fault)
             { Shard = shard, Keyspace = operation.Keyspace, IsUnanswered = true },
         };
 
         // Omit the last error: it concerns other operations and would mislead the caller.
-        GridTimeoutException Late() => new($"{what} received no reply {within}{Unchanged(operation)}. Retry, or increase the timeout.")
+        GridTimeoutException Late() => new(
+            $"{what} received no reply {within}{Unchanged(operation)}. Retry, or increase the timeout.{starvation}")
         {
             Shard = shard,
             Keyspace = operation.Keyspace,
@@ -139,7 +141,7 @@ internal static class PipelineErrors
     /// <summary>Creates the exception for an operation that was never sent, because it had to follow another across shards.</summary>
     public static GridTimeoutException WaitedForOrder(PendingOperation operation, int shard) => new(
         $"{What(operation, shard)} was not sent within {operation.Settings.TimeoutMs} ms{Unchanged(operation)}: an earlier call of this " +
-        "client that may use the same keys has not ended. Run `grid status` to check the shards, and retry.")
+        "client that may use the same keys has not ended. Run `grid status` to check the shards, and retry." + operation.DescribeStarvation())
     {
         Shard = shard,
         Keyspace = operation.Keyspace,

@@ -202,7 +202,8 @@ internal sealed class AdmissionQueue(OperationDispatcher dispatcher, Outstanding
     private GridTimeoutException NoCapacity(PendingOperation operation) => new(
         $"{operation.Kind} on keyspace '{operation.Keyspace}' was not sent: it timed out after {operation.Settings.TimeoutMs} ms waiting for " +
         $"capacity. This client allows {capacity.MaxOperations} outstanding operations and {capacity.MaxBytes} bytes. Reduce concurrency, " +
-        $"or raise {nameof(GridClientOptions.OperationsOutstandingMax)} or {nameof(GridClientOptions.BytesOutstandingMax)}.")
+        $"or raise {nameof(GridClientOptions.OperationsOutstandingMax)} or {nameof(GridClientOptions.BytesOutstandingMax)}." +
+        operation.DescribeStarvation())
     {
         Keyspace = operation.Keyspace,
     };

@@ -156,7 +156,7 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
             return new GridUnavailableException(fault.Message, fault) { IsPermanent = true };
         return new GridUnavailableException(
             $"The cluster did not respond within {timeoutMs} ms, so nothing was sent. Check that a silo with AddGrid() is running and " +
-            $"reachable from this host. {fault?.Message}", fault);
+            $"reachable from this host.{dispatcher.Calls.PoolDelay?.Describe(timeoutMs)} {fault?.Message}", fault);
     }
 
     /// <summary>Fails the waits for the cluster and all operations of its shards, at shutdown.</summary>

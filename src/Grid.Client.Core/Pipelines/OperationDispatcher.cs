@@ -39,12 +39,13 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         HeldLocks = new HeldLockTimes(Clock);
         Outages = new OutageTracker(this);
         Calls = new ClientCalls(work, meter ?? ClientMeter.Off) { OnFailed = Outages.OnCallFailed };
+        Calls.PoolDelay = work is ThreadPoolWorkQueue && time == TimeProvider.System ? new PoolDelay(work, time) : null;
         Capacity = new OutstandingCapacity(options.OperationsOutstandingMax, options.BytesOutstandingMax, capacityStripes);
         Admission = new AdmissionQueue(this, Capacity, options.OperationsWaitingMax);
         Cluster = new ClusterTracker(this, source, random);
         Detours = new ReadDetours(this);
         Rerouting = new RoutingTracker(this, Admission);
-        _timer = new TickTimer(time, Tick, () => Capacity.IsUnused && Admission.IsEmpty);
+        _timer = new TickTimer(time, () => Calls.PoolDelay?.OnTimerStarted(), Tick, () => Capacity.IsUnused && Admission.IsEmpty);
         Calls.Meter.Observe(() => Capacity.Used);
     }
 
@@ -305,6 +306,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
 
     private void Tick()
     {
+        Calls.PoolDelay?.OnTick();
         long now = Clock.NowMs;
         Admission.Expire(now);
         Rerouting.Expire(now);

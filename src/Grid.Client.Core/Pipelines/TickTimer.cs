@@ -7,14 +7,17 @@ internal sealed class TickTimer : IAsyncDisposable
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(PipelineSettings.TickMs);
 
     private readonly Action _tick;
+    private readonly Action _started;
     private readonly Func<bool> _isIdle;
     private readonly ITimer _timer;
     private volatile bool _isRunning;
     private int _isTicking;
 
-    public TickTimer(TimeProvider time, Action tick, Func<bool> isIdle)
+    public TickTimer(TimeProvider time, Action started, Action tick, Func<bool> isIdle)
     {
-        (_tick, _isIdle) = (tick, isIdle);
+        _started = started;
+        _tick = tick;
+        _isIdle = isIdle;
         _timer = time.CreateTimer(static timer => ((TickTimer)timer!).OnTimer(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
@@ -24,6 +27,7 @@ internal sealed class TickTimer : IAsyncDisposable
         if (_isRunning)
             return;
         _isRunning = true;
+        _started();
         _timer.Change(Period, Period);
     }
 
