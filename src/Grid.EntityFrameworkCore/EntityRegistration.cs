@@ -1,8 +1,8 @@
 using Grid.Client;
+using Grid.Client.Stores;
 using Grid.EntityFrameworkCore.Admission;
 using Grid.EntityFrameworkCore.Databases;
 using Grid.EntityFrameworkCore.Mapping;
-using Grid.Silo.Stores;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.Extensions.DependencyInjection;
@@ -18,10 +18,10 @@ internal sealed class EntityRegistration<TKey, TEntity>(
     where TKey : notnull
     where TEntity : class
 {
-    public override IPreloadedStore Connect(IServiceProvider services, Func<IGridSerializer> serializer, StoreControl control)
+    public override IRegisteredStore Connect(IServiceProvider services, Func<IGridSerializer> serializer, IStoreHost host)
     {
         ContextSource contexts = new(services, contextType, Keyspace);
-        return contexts.Inspect(context => new EntityStore<TKey, TEntity>(this, context, contexts, services, serializer, control));
+        return contexts.Inspect(context => new EntityStore<TKey, TEntity>(this, context, contexts, services, serializer, host));
     }
 
     /// <summary>Checks the model, and translates the queries. This finds errors early, and keeps compilation out of the first call.</summary>

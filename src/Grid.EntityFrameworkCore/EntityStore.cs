@@ -1,6 +1,7 @@
 using System.Data;
 using System.Runtime.CompilerServices;
 using Grid.Client;
+using Grid.Client.Stores;
 using Grid.EntityFrameworkCore.Admission;
 using Grid.EntityFrameworkCore.Caching.Invalidation;
 using Grid.EntityFrameworkCore.Databases;
@@ -8,9 +9,7 @@ using Grid.EntityFrameworkCore.Mapping;
 using Grid.EntityFrameworkCore.Values;
 using Grid.EntityFrameworkCore.Writing;
 using Grid.Formats.Operations;
-using Grid.Node.Stores;
-using Grid.Replication.Stores;
-using Grid.Silo.Stores;
+using Grid.Formats.Stores;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.Extensions.DependencyInjection;
@@ -18,7 +17,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Grid.EntityFrameworkCore;
 
 /// <summary>The tracking store of one keyspace. Each call has a context to itself. Thread-safe.</summary>
-internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
+internal sealed class EntityStore<TKey, TEntity> : IRegisteredStore
     where TKey : notnull
     where TEntity : class
 {
@@ -26,7 +25,7 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
     private readonly ContextSource _contexts;
     private readonly EntityCatalog _catalog;
     private readonly StoreInvalidations _invalidations;
-    private readonly StoreControl _control;
+    private readonly IStoreHost _host;
     private readonly EntityTable<TKey, TEntity> _table;
     private readonly EntityCodec<TKey, TEntity> _codec;
     private readonly RowWriter<TKey, TEntity> _rows;
@@ -37,17 +36,17 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
     /// <exception cref="InvalidOperationException">The model is not supported.</exception>
     public EntityStore(
         EntityRegistration<TKey, TEntity> registration, DbContext sample, ContextSource contexts, IServiceProvider services,
-        Func<IGridSerializer> serializer, StoreControl control)
+        Func<IGridSerializer> serializer, IStoreHost host)
     {
         _registration = registration;
         _contexts = contexts;
         _catalog = services.GetRequiredService<EntityCatalog>();
-        _invalidations = new StoreInvalidations(services, () => control.Client, registration.Options.Timeout);
-        _control = control;
+        _invalidations = new StoreInvalidations(services, () => host.Client, registration.Options.Timeout);
+        _host = host;
         _table = new EntityTable<TKey, TEntity>(sample, registration.Keyspace, registration.Options.Mode);
         _codec = new EntityCodec<TKey, TEntity>(_table, serializer);
         _dialect = new SqlDialect(sample);
-        WriterCheck<TKey, TEntity> writers = new(_table.Type, _codec, new OrleansFields(services));
+        WriterCheck<TKey, TEntity> writers = new(_table.Type, _codec, host.Fields);
         TimestampResets resets = new(_table.Type, SaveHooks.Exist(sample));
         _rows = new RowWriter<TKey, TEntity>(_table, _codec, _dialect, writers, resets, SaveHooks.AreSynchronous(sample));
         _database = sample.Database.GetConnectionString() ?? "";
@@ -84,7 +83,7 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
     /// <remarks>If the affected entries cannot be evicted, the outcome counts as unknown, so that the seal evicts them.</remarks>
     public async Task<SaveResult[]> SaveAsync(StoreBatch[] batches, CancellationToken cancellation)
     {
-        AffectedRows affected = new(_catalog.Keyspaces, _control);
+        AffectedRows affected = new(_catalog.Keyspaces, _host);
         SaveResult[] results = await _catalog.LimitOf(_database).WriteAsync(() => UseContextAsync(RunAsync), cancellation);
         if (Array.Exists(results, static result => result.Outcome is SaveOutcome.Stored or SaveOutcome.Unknown or SaveOutcome.Failed))
             await affected.EvictAsync(cancellation);
@@ -119,7 +118,7 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
         {
             BatchTransaction transaction = new(context, _dialect, Fences, _registration.Options.Timeout, async changes =>
             {
-                await _rows.WriteAsync(context, changes, new AffectedRows([], _control), cancellation);
+                await _rows.WriteAsync(context, changes, new AffectedRows([], _host), cancellation);
                 return [];
             });
             return transaction.TryAsync(change, typeof(TEntity).Name, cancellation);
@@ -136,8 +135,8 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
             where dependents.Any(keyspace.Type.SharesTableWith) || (kind != BarrierKind.Dependents && keyspace.Database == _database)
             select keyspace.Name;
         if (kind == BarrierKind.Attempts)
-            return (await Task.WhenAll(names.Select(name => _control.AttemptAsync(name, cancellation)))).Sum();
-        await Task.WhenAll(names.Select(name => _control.FlushAsync(name, cancellation)));
+            return (await Task.WhenAll(names.Select(name => _host.AttemptAsync(name, cancellation)))).Sum();
+        await Task.WhenAll(names.Select(name => _host.FlushAsync(name, cancellation)));
         return 0;
     }
 

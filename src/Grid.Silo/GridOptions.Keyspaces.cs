@@ -2,6 +2,7 @@ using System.Collections.ObjectModel;
 using System.ComponentModel;
 using System.Globalization;
 using System.Reflection;
+using Grid.Client.Keyspaces;
 using Grid.Formats.Operations;
 using Grid.Replication.Log;
 using Grid.Silo.Hosting;
@@ -94,7 +95,7 @@ public sealed partial class GridOptions
     /// <summary>Returns whether the profile, and no explicit setting, gives a keyspace an eviction policy.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool EvictsByProfile(string keyspace) => Profile == GridProfile.Cache
-        && !KeyspaceRules.IsReserved(keyspace)
+        && !ReservedKeyspaces.Contains(keyspace)
         && _keyspaces.GetValueOrDefault(keyspace) is not { HasEviction: true };
 
     internal GridOptions Copy()

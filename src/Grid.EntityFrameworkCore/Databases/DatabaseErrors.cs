@@ -2,7 +2,7 @@ using System.Data;
 using System.Data.Common;
 using System.Net.Sockets;
 using Grid.Client;
-using Grid.Replication.Stores;
+using Grid.Formats.Stores;
 
 namespace Grid.EntityFrameworkCore.Databases;
 

@@ -1,7 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using Grid.Formats.Mutations;
-using Grid.Replication.Stores;
+using Grid.Formats.Stores;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
 

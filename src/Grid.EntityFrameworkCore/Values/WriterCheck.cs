@@ -1,13 +1,14 @@
 using System.Text.Json.Nodes;
 using Grid.Client;
 using Grid.Client.Serialization;
+using Grid.Client.Stores;
 using Grid.EntityFrameworkCore.Mapping;
 using Microsoft.EntityFrameworkCore.Metadata;
 
 namespace Grid.EntityFrameworkCore.Values;
 
 /// <summary>Finds the values whose writers have another class than the silo, or a serializer that omits columns. Thread-safe.</summary>
-internal sealed class WriterCheck<TKey, TEntity>(IEntityType type, EntityCodec<TKey, TEntity> codec, OrleansFields fields)
+internal sealed class WriterCheck<TKey, TEntity>(IEntityType type, EntityCodec<TKey, TEntity> codec, IOrleansFields fields)
     where TKey : notnull
     where TEntity : class
 {
@@ -32,7 +33,7 @@ internal sealed class WriterCheck<TKey, TEntity>(IEntityType type, EntityCodec<T
         if (JsonMembers.IsObject(value))
             return codec.Complete(value, rewritten) is not null;
         return codec.Values is CodecForm<TEntity>
-            ? fields.Parse(rewritten).HasMoreThan(fields.Parse(value.ToArray()))
+            ? fields.HasMoreThan(rewritten, value.ToArray())
             : codec.Values is JsonForm<TEntity> || rewritten.Length > value.Length;
     }
 
@@ -118,7 +119,6 @@ internal sealed class WriterCheck<TKey, TEntity>(IEntityType type, EntityCodec<T
     {
         if (codec.Values is not CodecForm<TEntity>)
             return rewritten.Length < value.Length;
-        OrleansField before = original is null || JsonMembers.IsObject(original) ? OrleansField.Null : fields.Parse(original);
-        return fields.Parse(value).ChangesMoreThan(fields.Parse(rewritten), before);
+        return fields.ChangesMoreThan(value, rewritten, original is null || JsonMembers.IsObject(original) ? null : original);
     }
 }

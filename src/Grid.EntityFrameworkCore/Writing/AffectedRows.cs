@@ -1,7 +1,7 @@
 using System.Collections;
 using Grid.Client;
+using Grid.Client.Stores;
 using Grid.EntityFrameworkCore.Mapping;
-using Grid.Silo.Stores;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
 using Microsoft.EntityFrameworkCore.Metadata;
@@ -17,7 +17,7 @@ namespace Grid.EntityFrameworkCore.Writing;
 internal sealed record EntityKeyspace(string Name, string Database, IEntityType Type, BackingStoreMode Mode, Func<object?[], byte[]> WriteKey);
 
 /// <summary>Collects the entries whose rows a transaction changes indirectly, through cascades or save hooks.</summary>
-internal sealed class AffectedRows(IReadOnlyList<EntityKeyspace> keyspaces, StoreControl control)
+internal sealed class AffectedRows(IReadOnlyList<EntityKeyspace> keyspaces, IStoreHost host)
 {
     /// <summary>The keys in each keyspace, or null for all of them.</summary>
     private readonly Dictionary<EntityKeyspace, List<byte[]>?> _keys = [];
@@ -56,7 +56,7 @@ internal sealed class AffectedRows(IReadOnlyList<EntityKeyspace> keyspaces, Stor
 
         foreach ((EntityKeyspace keyspace, List<byte[]>? keys) in _keys)
         {
-            if (keyspace.Mode == BackingStoreMode.WriteBehind && await control.IsSetAsideAsync(keyspace.Name, keys, cancellation))
+            if (keyspace.Mode == BackingStoreMode.WriteBehind && await host.IsSetAsideAsync(keyspace.Name, keys, cancellation))
             {
                 throw new BackingStoreRejectedException(
                     $"The delete would cascade to a row whose entry in keyspace '{keyspace.Name}' is set aside. Correct or discard it first.");
@@ -66,7 +66,7 @@ internal sealed class AffectedRows(IReadOnlyList<EntityKeyspace> keyspaces, Stor
 
     /// <summary>Evicts the entries. Call this after the commit.</summary>
     public Task EvictAsync(CancellationToken cancellation) =>
-        Task.WhenAll(_keys.Select(pair => control.InvalidateAsync(pair.Key.Name, pair.Value, cancellation)));
+        Task.WhenAll(_keys.Select(pair => host.InvalidateAsync(pair.Key.Name, pair.Value, cancellation)));
 
     private static EqualityComparer<(IForeignKey, object?[])> RowComparer { get; } = EqualityComparer<(IForeignKey, object?[])>.Create(
         static (one, other) => one.Item1 == other.Item1 && StructuralComparisons.StructuralEqualityComparer.Equals(one.Item2, other.Item2),
@@ -93,8 +93,8 @@ internal sealed class AffectedRows(IReadOnlyList<EntityKeyspace> keyspaces, Stor
         bool isQueryable = !type.IsOwned() && !type.HasSharedClrType && type.FindPrimaryKey() is not null;
         List<object?[]> rows = [];
         foreach (IQueryable<object?[]> query in isQueryable ? RowQueries.Referring(context, reference, principals, KeyPartsOf(type)) : [])
-            rows.AddRange(await query.AsAsyncEnumerable().Take(StoreControl.MaxInvalidatedKeys - rows.Count).ToListAsync(cancellation));
-        if (!isQueryable || rows.Count == StoreControl.MaxInvalidatedKeys)
+            rows.AddRange(await query.AsAsyncEnumerable().Take(IStoreHost.MaxInvalidatedKeys - rows.Count).ToListAsync(cancellation));
+        if (!isQueryable || rows.Count == IStoreHost.MaxInvalidatedKeys)
         {
             AddAll(reached);
             return [];
@@ -110,7 +110,7 @@ internal sealed class AffectedRows(IReadOnlyList<EntityKeyspace> keyspaces, Stor
         foreach (EntityKeyspace keyspace in keyspaces.Where(keyspace => keyspace.Type.SharesTableWith(type)))
         {
             _keys.TryAdd(keyspace, []);
-            if (_keys[keyspace] is { Count: < StoreControl.MaxInvalidatedKeys } keys && KeyTypesOf(type).SequenceEqual(KeyTypesOf(keyspace.Type)))
+            if (_keys[keyspace] is { Count: < IStoreHost.MaxInvalidatedKeys } keys && KeyTypesOf(type).SequenceEqual(KeyTypesOf(keyspace.Type)))
                 keys.Add(keyspace.WriteKey(key));
             else
                 _keys[keyspace] = null;

@@ -3,7 +3,7 @@ using Grid.Client;
 using Grid.EntityFrameworkCore.Databases;
 using Grid.EntityFrameworkCore.Mapping;
 using Grid.EntityFrameworkCore.Values;
-using Grid.Replication.Stores;
+using Grid.Formats.Stores;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
 using Microsoft.EntityFrameworkCore.Metadata;

@@ -1,4 +1,5 @@
 using Grid.Formats.Operations;
+using Grid.Formats.Stores;
 using Grid.Replication.Stores;
 
 namespace Grid.Node.Stores;
@@ -22,9 +23,6 @@ internal interface IRowStore
     /// <summary>Returns the result that a change would have, if the store <see cref="IRowRules.SupportsTrials"/>.</summary>
     Task<SaveResult> TryAsync(RowChange change, CancellationToken cancellation) => throw new NotSupportedException();
 }
-
-/// <summary>A row's value, the reason why it cannot be loaded, or neither if it does not exist.</summary>
-internal readonly record struct LoadedRow(byte[]? Value, string? Error = null);
 
 /// <summary>The limits on a node's calls of one store.</summary>
 /// <param name="MaxBatchSize">The number of keys in one call.</param>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Grid.Formats.Stores;
 using Grid.Node.Primaries;
 using Grid.Replication.Fetching;
 using Grid.Replication.Stores;

@@ -1,5 +1,5 @@
+using Grid.Formats.Stores;
 using Grid.Node.Primaries;
-using Grid.Replication.Stores;
 using Grid.Transport;
 
 namespace Grid.Node.Stores;

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Grid.Replication.Stores;
+using Grid.Formats.Stores;
 
 namespace Grid.Node.Stores;
 

@@ -1,4 +1,5 @@
 using Grid.Formats.Operations;
+using Grid.Formats.Stores;
 using Grid.Node.Primaries;
 using Grid.Replication.Fetching;
 using Grid.Replication.Stores;

@@ -1,6 +1,7 @@
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Formats.Stores;
 using Grid.Replication.Fetching;
 using Grid.Replication.Stores;
 using Grid.Replication.Time;

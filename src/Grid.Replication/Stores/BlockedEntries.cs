@@ -1,3 +1,5 @@
+using Grid.Formats.Stores;
+
 namespace Grid.Replication.Stores;
 
 /// <summary>The attempts to store an entry that a foreign key or a unique constraint blocks.</summary>

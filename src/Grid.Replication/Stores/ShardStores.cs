@@ -3,6 +3,7 @@ using Grid.Commands.Transactions;
 using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Formats.Stores;
 using Grid.Replication.Fetching;
 using Grid.Replication.Primary;
 using Grid.Replication.Primary.Execution;

@@ -1,6 +1,7 @@
 using Grid.Formats;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
+using Grid.Formats.Stores;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 

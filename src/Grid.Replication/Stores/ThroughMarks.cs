@@ -1,5 +1,6 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
+using Grid.Formats.Stores;
 using Grid.Formats.Transactions;
 using Grid.Replication.Transactions;
 using Grid.Storage;

@@ -4,6 +4,7 @@ using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Formats.Stores;
 using Grid.Formats.Transactions;
 using Grid.Replication.Transactions;
 using Grid.Storage;

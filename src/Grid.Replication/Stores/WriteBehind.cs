@@ -1,5 +1,6 @@
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Formats.Stores;
 using Grid.Replication.Time;
 
 namespace Grid.Replication.Stores;

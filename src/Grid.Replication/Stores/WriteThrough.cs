@@ -1,4 +1,5 @@
 using Grid.Formats.Operations;
+using Grid.Formats.Stores;
 using Grid.Replication.Fetching;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;

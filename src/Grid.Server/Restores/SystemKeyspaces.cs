@@ -1,3 +1,4 @@
+using Grid.Client.Keyspaces;
 using Grid.Formats.Operations;
 using Grid.Silo.Keyspaces;
 
@@ -15,7 +16,7 @@ internal static class SystemKeyspaces
         IsOfQueue(keyspace) || FeatureKeyspaces.IsOfStreams(keyspace) || FeatureKeyspaces.IsOfJournals(keyspace);
 
     /// <summary>Returns whether a keyspace belongs to no feature. The features rely on failed reads to pause during a restore.</summary>
-    public static bool IsOrdinary(string keyspace) => !KeyspaceRules.IsReserved(keyspace) && !DescribesPresent(keyspace);
+    public static bool IsOrdinary(string keyspace) => !ReservedKeyspaces.Contains(keyspace) && !DescribesPresent(keyspace);
 
     /// <summary>Returns whether a library outside Grid keeps a keyspace's contents in memory until its process restarts.</summary>
     public static bool NeedsRestart(string keyspace) => keyspace is FeatureKeyspaces.DataProtection or FeatureKeyspaces.DurableJobs;

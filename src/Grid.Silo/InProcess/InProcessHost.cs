@@ -4,10 +4,12 @@ using Grid.Client.Locks;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
 using Grid.Client.Serialization;
+using Grid.Client.Stores;
 using Grid.Client.TypeChanges;
 using Grid.Commands;
 using Grid.Silo.Commands;
 using Grid.Silo.Hosting;
+using Grid.Silo.Keyspaces;
 using Grid.Silo.Stores;
 using Grid.Silo.Topics;
 using Grid.Transport;
@@ -103,7 +105,7 @@ internal sealed class InProcessHost : IAsyncDisposable
 
     public void AddBackingStore(StoreRegistration store)
     {
-        if (_keyspaces.Attach(store.Keyspace, store.Setting) is { } problem)
+        if (_keyspaces.Attach(store.Keyspace, new BackingStoreSetting(store.StoresWrites)) is { } problem)
             throw new ArgumentException($"Keyspace '{store.Keyspace}' cannot get a backing store, because {problem}.");
         _stores.Add(store);
         if (store.Options.Preload)

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Keyspaces;
 using Grid.Formats.Operations;
 
 namespace Grid.Silo.Keyspaces;
@@ -8,20 +9,6 @@ internal static class KeyspaceRules
 {
     /// <summary>Matches the number of non-empty keyspaces that a shard can hold.</summary>
     private const int KeyspacesMax = 1024;
-
-    /// <summary>The default names of Grid's own keyspaces, with the consequence of losing an entry.</summary>
-    private static readonly Dictionary<string, string> Lasting = new(StringComparer.Ordinal)
-    {
-        [FeatureKeyspaces.DataProtection] = "losing the key ring signs out all users",
-        [FeatureKeyspaces.Locks] = "a lost lock can be acquired twice",
-        [FeatureKeyspaces.GrainDirectory] = "a lost registration lets a grain be activated twice",
-        ["orleans-reminders"] = "a lost reminder never fires",
-    };
-
-    /// <summary>Returns whether a keyspace has one of the names under which Grid keeps data that is not a cache, such as grain state.</summary>
-    public static bool IsReserved(string keyspace) => Lasting.ContainsKey(keyspace)
-        || keyspace.StartsWith("grid-", StringComparison.Ordinal)
-        || keyspace.StartsWith("orleans:", StringComparison.Ordinal);
 
     /// <summary>Returns an error if the settings would remove entries from a keyspace that must keep them; otherwise null.</summary>
     public static string? LossBy(KeyspaceSettings settings, string keyspace) =>
@@ -76,7 +63,7 @@ internal static class KeyspaceRules
         _ when keyspace.StartsWith("grid-queue:", StringComparison.Ordinal) => "a lost job never runs",
         _ when FeatureKeyspaces.IsOfJournals(keyspace) => "a lost journal loses grain state or durable jobs",
         _ when FeatureKeyspaces.IsOfStreams(keyspace) => "a lost event or subscription is never delivered",
-        _ => Lasting.GetValueOrDefault(keyspace),
+        _ => ReservedKeyspaces.Lasting.GetValueOrDefault(keyspace),
     };
 }
 

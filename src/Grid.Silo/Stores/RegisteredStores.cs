@@ -22,14 +22,14 @@ internal sealed class RegisteredStores(
 
     private static readonly Backoff PreloadBackoff = Backoff.FromMilliseconds(1000, 60_000);
 
-    private readonly StoreControl _control = new(grid);
+    private readonly StoreHost _host = new(grid, services);
 
     public NodeStores Node { get; } = new();
 
     public void Dispose()
     {
         Node.Stop();
-        _control.Close();
+        _host.Close();
     }
 
     /// <summary>Returns the options that the primaries apply for a store that has been added.</summary>
@@ -41,7 +41,7 @@ internal sealed class RegisteredStores(
     public void Add(StoreRegistration registration)
     {
         BackingStoreOptions options = registration.Options;
-        IPreloadedStore store = Connect(registration);
+        NodeStore store = new(Connect(registration));
         StoreLimits limits = new(options.MaxBatchSize, options.MaxConcurrency, options.Timeout)
         {
             MaxChanges = store.Rules is null ? long.MaxValue : MaxTrackedChangesPerCpu * Math.Max(2, Environment.ProcessorCount),
@@ -65,7 +65,7 @@ internal sealed class RegisteredStores(
             try
             {
                 PreloadProgress totals = await new StoreCalls(grid().GetKeyspace(registration.Keyspace))
-                    .PreloadAsync(((IPreloadedStore)connection.Store).GetPreloadKeysAsync(stopping), new Progress(connection), stopping)
+                    .PreloadAsync(((NodeStore)connection.Store).Registered.GetPreloadKeysAsync(stopping), new Progress(connection), stopping)
                     .ConfigureAwait(false);
                 connection.Preload = (false, totals.Keys);
                 return totals;
@@ -79,9 +79,9 @@ internal sealed class RegisteredStores(
         }
     }
 
-    private IPreloadedStore Connect(StoreRegistration registration) =>
+    private IRegisteredStore Connect(StoreRegistration registration) =>
         registration.Connect(
-            services, () => registration.Options.Serializer ?? Keyspace.Of(grid().GetKeyspace(registration.Keyspace)).Serializer, _control);
+            services, () => registration.Options.Serializer ?? Keyspace.Of(grid().GetKeyspace(registration.Keyspace)).Serializer, _host);
 
     private sealed class Progress(StoreConnection connection) : IProgress<PreloadProgress>
     {

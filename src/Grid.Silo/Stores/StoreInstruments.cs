@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Grid.Client;
 using Grid.Client.Telemetry;
-using Grid.Node.Stores;
+using Grid.Formats.Stores;
 using Grid.Replication.Stores;
 using Grid.Transport.Telemetry;
 using Microsoft.Extensions.Logging;

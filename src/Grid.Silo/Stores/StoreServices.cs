@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Stores;
 using Grid.Silo.Contracts;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Stores;
 using Grid.Formats.Operations;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Time;
@@ -50,7 +51,8 @@ internal sealed partial class StoreStartup(
         {
             bool isDelayed = false;
             foreach (IGrouping<RoutingSetting, StoreRegistration> alike in
-                registrations.Where(store => Served(store).IsPending).GroupBy(static store => (RoutingSetting)store.Setting))
+                registrations.Where(store => Served(store).IsPending)
+                    .GroupBy(static store => (RoutingSetting)new BackingStoreSetting(store.StoresWrites)))
             {
                 // Each change asks all silos and shards, so the stores share one unless a keyspace is unsuitable.
                 RoutingRefusal? shared = await TryAttachAsync([.. alike.Select(static store => store.Keyspace)], alike.Key).WaitAsync(stopping);

@@ -3,19 +3,13 @@ using System.Runtime.CompilerServices;
 using Grid.Client;
 using Grid.Client.Keyspaces;
 using Grid.Client.Serialization;
+using Grid.Client.Stores;
 using Grid.Client.TypeChanges;
-using Grid.Node.Stores;
-using Grid.Replication.Stores;
+using Grid.Formats.Stores;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Stores;
-
-/// <summary>An <see cref="IRowStore"/> that can also list the keys to preload.</summary>
-internal interface IPreloadedStore : IRowStore
-{
-    IAsyncEnumerable<byte[]> GetPreloadKeysAsync(CancellationToken cancellation);
-}
 
 /// <summary>
 /// Calls an application's store, in a new scope each time, and converts keys and values as a typed keyspace does. Thread-safe.
@@ -25,7 +19,7 @@ internal interface IPreloadedStore : IRowStore
 /// <param name="serializer">Returns the serializer. It is first called when the host is running.</param>
 internal sealed class TypedRowStore<TKey, TValue>(
     Func<IServiceProvider, IBackingStore<TKey, TValue>> factory, IServiceProvider services,
-    Func<IGridSerializer> serializer) : IPreloadedStore
+    Func<IGridSerializer> serializer) : IRegisteredStore
     where TKey : notnull
 {
     private Form<TKey> Keys => field ??= Form<TKey>.For(serializer());

@@ -2,8 +2,8 @@ using System.Collections.Frozen;
 using System.Text;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Formats.Stores;
 using Grid.Node.Stores;
-using Grid.Replication.Stores;
 
 namespace Grid.Tests.Simulation.Stores;
 

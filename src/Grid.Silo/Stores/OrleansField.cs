@@ -1,6 +1,6 @@
 using System.IO.Hashing;
 
-namespace Grid.EntityFrameworkCore.Values;
+namespace Grid.Silo.Stores;
 
 /// <summary>Identifies a field within its object.</summary>
 /// <param name="Level">The class in the hierarchy that declares it.</param>

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Grid.Client.Stores;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using Orleans.Serialization.Buffers;
@@ -6,16 +7,21 @@ using Orleans.Serialization.Codecs;
 using Orleans.Serialization.Session;
 using Orleans.Serialization.WireProtocol;
 
-namespace Grid.EntityFrameworkCore.Values;
+namespace Grid.Silo.Stores;
 
 /// <summary>Reads the fields of values in the Orleans format without their class, which skips those that it lacks. Thread-safe.</summary>
-internal sealed class OrleansFields(IServiceProvider services)
+internal sealed class OrleansFields(IServiceProvider services) : IOrleansFields
 {
     /// <summary>The host of an in-process grid need not have the services of Orleans.</summary>
     private SerializerSessionPool Sessions => field ??= services.GetService<SerializerSessionPool>()
         ?? new ServiceCollection().AddSerializer().BuildServiceProvider().GetRequiredService<SerializerSessionPool>();
 
-    public OrleansField Parse(byte[] value)
+    public bool HasMoreThan(byte[] value, byte[] other) => Parse(value).HasMoreThan(Parse(other));
+
+    public bool ChangesMoreThan(byte[] value, byte[] kept, byte[]? original) =>
+        Parse(value).ChangesMoreThan(Parse(kept), original is null ? OrleansField.Null : Parse(original));
+
+    private OrleansField Parse(byte[] value)
     {
         using SerializerSession session = Sessions.GetSession();
         var reader = Reader.Create(value, session);

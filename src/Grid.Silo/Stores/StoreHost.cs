@@ -8,21 +8,18 @@ using Grid.Formats.Operations;
 
 namespace Grid.Silo.Stores;
 
-/// <summary>Lets a store wait for the writes of related keyspaces and evict their entries, on all shards. Thread-safe.</summary>
-/// <remarks>It has its own session, because the application's operations can be waiting for that store.</remarks>
-internal sealed class StoreControl(Func<IGrid> grid)
+/// <inheritdoc/>
+internal sealed class StoreHost(Func<IGrid> grid, IServiceProvider services) : IStoreHost
 {
-    /// <summary>The number of keys from which evicting all entries is cheaper.</summary>
-    public const int MaxInvalidatedKeys = 10_000;
-
     /// <summary>The number of entries from which a shard's list can be incomplete.</summary>
     private const int MaxListed = 100;
 
     private readonly Lazy<OperationDispatcher> _session =
         new(() => Keyspace.Of(grid().GetKeyspace("default")).Calls.Dispatcher.CreateSession());
 
-    /// <summary>A client on that session.</summary>
     public IGrid Client => field ??= new GridClient(_session.Value, GridJsonSerializer.Instance);
+
+    public IOrleansFields Fields { get; } = new OrleansFields(services);
 
     public void Close()
     {
@@ -30,7 +27,6 @@ internal sealed class StoreControl(Func<IGrid> grid)
             _ = _session.Value.DisposeAsync().AsTask();
     }
 
-    /// <summary>Waits until the earlier writes of a keyspace are stored or set aside.</summary>
     public async Task FlushAsync(string keyspace, CancellationToken cancellation)
     {
         try
@@ -43,7 +39,6 @@ internal sealed class StoreControl(Func<IGrid> grid)
         }
     }
 
-    /// <inheritdoc cref="StoreCalls.AttemptAsync"/>
     public async Task<long> AttemptAsync(string keyspace, CancellationToken cancellation)
     {
         try
@@ -57,7 +52,6 @@ internal sealed class StoreControl(Func<IGrid> grid)
         }
     }
 
-    /// <summary>Returns whether one of some keys, or any key for null, may be set aside.</summary>
     public async Task<bool> IsSetAsideAsync(string keyspace, IEnumerable<byte[]>? keys, CancellationToken cancellation)
     {
         IReadOnlyList<SetAsideEntry> listed = await CallsOf(keyspace).ListSetAsideAsync(cancellation).ConfigureAwait(false);
@@ -67,7 +61,6 @@ internal sealed class StoreControl(Func<IGrid> grid)
             : entries.Select(static entry => entry.Key).Intersect(keys.Select(static key => new GridKey(key))).Any();
     }
 
-    /// <summary>Evicts at least one key, or all entries for null.</summary>
     public async Task InvalidateAsync(string keyspace, IReadOnlyCollection<byte[]>? keys, CancellationToken cancellation) =>
         await CallsOf(keyspace).InvalidateAsync(keys ?? [], cancellation).ConfigureAwait(false);
 
