@@ -98,7 +98,7 @@ internal sealed partial class HubSubscriptions(IGrid grid, Func<BackplaneMessage
     {
         try
         {
-            await foreach (TopicMessage<byte[]> message in subscription.ConfigureAwait(false))
+            await foreach (TopicMessage<byte[]> message in subscription.WithCancellation(default).ConfigureAwait(false))
             {
                 if (message.IsGap)
                     LogGap(topic);

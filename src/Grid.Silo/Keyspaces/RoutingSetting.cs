@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Keyspaces;
 using Grid.Formats.Operations;
 
 namespace Grid.Silo.Keyspaces;
@@ -59,7 +60,7 @@ internal sealed record PrefixRulesSetting(string Rules) : RoutingSetting
 
     public override string? FindProblem(RoutingState routing, string[] keyspaces)
     {
-        if (Array.Find(keyspaces, KeyspaceRules.IsReserved) is { } reserved && Rules.Length > 0)
+        if (Array.Find(keyspaces, ReservedKeyspaces.Contains) is { } reserved && Rules.Length > 0)
             return $"'{reserved}' is one of Grid's own keyspaces, which cannot have prefix rules";
         return routing.WithRules(keyspaces, Rules).Rules?.Count > RoutingState.MaxKeyspaces
             ? $"a cluster can have at most {RoutingState.MaxKeyspaces} keyspaces with prefix rules"

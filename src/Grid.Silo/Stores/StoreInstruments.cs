@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using Grid.Client;
 using Grid.Client.Telemetry;
 using Grid.Formats.Stores;
+using Grid.Node.Stores;
 using Grid.Replication.Stores;
 using Grid.Transport.Telemetry;
 using Microsoft.Extensions.Logging;

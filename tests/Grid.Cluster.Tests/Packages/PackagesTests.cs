@@ -86,6 +86,18 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         Assert.All(dependencies, dependency => Assert.Equal($"[{version}]", dependency.Attribute("version")!.Value));
     }
 
+    [Theory]
+    [InlineData("Grid.Caching")]
+    [InlineData("Grid.EntityFrameworkCore")]
+    [InlineData("Grid.FusionCache")]
+    [InlineData("Grid.WorkQueues")]
+    public void An_integration_needs_only_the_client_without_Orleans(string name) => Assert.Equal(
+        ["Grid.Client.Core"],
+        Metadata(PackageOf(name)).Descendants()
+            .Where(static element => element.Name.LocalName == "dependency")
+            .Select(static dependency => dependency.Attribute("id")!.Value)
+            .Where(static id => id.StartsWith("Grid.", StringComparison.Ordinal) || id.Contains("Orleans", StringComparison.Ordinal)));
+
     /// <summary>With an older OpenIdConnect than JsonWebTokens, an application's bearer authentication finds no signing keys.</summary>
     [Fact]
     public void The_IdentityModel_packages_of_an_application_are_raised_together()
@@ -100,7 +112,7 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
     [Fact]
     public void The_compiler_of_an_application_is_raised_with_the_compiler_packages_of_Orleans()
     {
-        XElement compiler = FindDependency(Directory.GetFiles(workshop.Packages, "Grid.Client.*.nupkg").Single(), "CSharp");
+        XElement compiler = FindDependency(PackageOf("Grid.Client"), "CSharp");
         string version = typeof(IClusterClient).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
         string folder = Path.Combine(workshop.Folder("others"), "microsoft.orleans.core", Regex.Match(version, @"^[\d.]*\d").Value);
         XElement common = FindDependency(Directory.GetFiles(folder, "*.nupkg").Single(), "Common");
@@ -186,13 +198,13 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
               <Target Name="PrepareForPublish" />
             </Project>
             """));
-        using (ZipArchive client = ZipFile.OpenRead(Directory.GetFiles(workshop.Packages, "Grid.Client.*.nupkg").Single()))
-            client.GetEntry("buildTransitive/Grid.Client.targets")!.ExtractToFile(Path.Combine(folder, "Grid.Client.targets"));
+        ExtractTargets("Grid.Client", folder);
 
         await using ChildProcess publish = ChildProcess.Start("dotnet", ["msbuild", "-t:PrepareForPublish", "-p:PublishTrimmed=true"], folder);
 
         Assert.Equal(1, await publish.ExitAsync(TimeSpan.FromMinutes(2)));
         Assert.Contains("error GRID0001", publish.Output, StringComparison.Ordinal);
+        Assert.Contains("reference Grid.Client.Core", publish.Output, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -207,14 +219,15 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
                 <TargetFrameworkIdentifier>.NETCoreApp</TargetFrameworkIdentifier>
                 <TargetFrameworkVersion>{version}</TargetFrameworkVersion>
               </PropertyGroup>
+              <Import Project="Grid.Client.Core.targets" />
               <Import Project="Grid.Client.targets" />
               <Target Name="ResolvePackageAssets">
                 <Error Condition="'$(PublishAot)' == 'true'" Text="The build would turn off dynamic code." />
               </Target>
             </Project>
             """));
-        using (ZipArchive client = ZipFile.OpenRead(Directory.GetFiles(workshop.Packages, "Grid.Client.*.nupkg").Single()))
-            client.GetEntry("buildTransitive/Grid.Client.targets")!.ExtractToFile(Path.Combine(folder, "Grid.Client.targets"));
+        ExtractTargets("Grid.Client.Core", folder);
+        ExtractTargets("Grid.Client", folder);
 
         string output = await workshop.RunAsync(folder, "dotnet", "msbuild", "-t:ResolvePackageAssets");
 
@@ -234,8 +247,7 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
               <Target Name="ResolvePackageAssets" />
             </Project>
             """));
-        using (ZipArchive client = ZipFile.OpenRead(Directory.GetFiles(workshop.Packages, "Grid.Client.*.nupkg").Single()))
-            client.GetEntry("buildTransitive/Grid.Client.targets")!.ExtractToFile(Path.Combine(folder, "Grid.Client.targets"));
+        ExtractTargets("Grid.Client", folder);
 
         await using ChildProcess build = ChildProcess.Start("dotnet", ["msbuild", "-t:ResolvePackageAssets"], folder);
 
@@ -290,6 +302,15 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
             "--Grid:ShardCount=4");
         Assert.Contains("Found: Order { Customer = Ada, Total = 12.5 }", output, StringComparison.Ordinal);
         Assert.Contains("Lua: :42", output, StringComparison.Ordinal);
+    }
+
+    private string PackageOf(string name) =>
+        Directory.GetFiles(workshop.Packages, $"{name}.*.nupkg").Single(package => Text(Metadata(package), "id") == name);
+
+    private void ExtractTargets(string name, string folder)
+    {
+        using ZipArchive package = ZipFile.OpenRead(PackageOf(name));
+        package.GetEntry($"buildTransitive/{name}.targets")!.ExtractToFile(Path.Combine(folder, $"{name}.targets"));
     }
 
     private static Dictionary<string, string> Locks(string source) =>

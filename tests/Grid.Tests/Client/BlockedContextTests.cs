@@ -41,23 +41,29 @@ public sealed class BlockedContextTests
     {
         IKeyspace<string, string> keys = grid.GetKeyspace<string, string>("keys");
         IKeyspace raw = grid.GetKeyspace("raw");
+        HybridCache hybrid = services.GetRequiredService<HybridCache>();
         return new()
         {
             ["set"] = () => keys.SetAsync("a", "1").AsTask(),
             ["get"] = () => keys.GetAsync("a").AsTask(),
             ["scan"] = () => keys.ScanAsync().ToListAsync().AsTask(),
-            ["update"] = () => keys.UpdateAsync("a", _ => SynchronizationContext.Current is null ? "2" : throw new InvalidOperationException())
-                .AsTask(),
+            ["update"] = () => keys.UpdateAsync("a", static _ => SynchronizationContext.Current is null ? "2" : null!).AsTask(),
             ["get or add"] = () => keys.GetOrAddAsync("b", "value", static (value, _) => YieldAsync(value)).AsTask(),
             ["raw get or add"] = () => raw.GetOrAddAsync("b"u8.ToArray(), new byte[1], static (value, _) => YieldAsync(value)).AsTask(),
-            ["transaction"] = () => grid.RunTransactionAsync(async transaction => transaction.Set(keys, "c", await YieldAsync("3"))).AsTask(),
+            ["transaction"] = () => grid.RunTransactionAsync(async body => body.Set(keys, "c", await YieldAsync("3"))).AsTask(),
             ["collection"] = () => raw.GetList<string>("list").PushAsync("a").AsTask(),
             ["topic"] = () => grid.GetTopic<string>("topic").PublishAsync("a").AsTask(),
-            ["lock"] = async () => await (await grid.GetLock("lock").AcquireAsync().ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false),
+            ["lock"] = () => LockAsync(grid),
             ["work queue"] = () => grid.GetWorkQueue<string>("jobs").EnqueueAsync("a").AsTask(),
             ["distributed cache"] = () => services.GetRequiredService<IDistributedCache>().SetStringAsync("a", "1"),
-            ["hybrid cache"] = () => services.GetRequiredService<HybridCache>().GetOrCreateAsync("a", static _ => new ValueTask<int>(1)).AsTask(),
+            ["hybrid cache"] = () => hybrid.GetOrCreateAsync("a", static _ => new ValueTask<int>(1)).AsTask(),
         };
+    }
+
+    private static async Task LockAsync(IGrid grid)
+    {
+        IAsyncDisposable held = await grid.GetLock("lock").AcquireAsync().ConfigureAwait(false);
+        await held.DisposeAsync().ConfigureAwait(false);
     }
 
     private static async ValueTask<T> YieldAsync<T>(T value)

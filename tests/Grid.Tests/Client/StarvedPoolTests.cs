@@ -6,6 +6,7 @@ using Grid.Client.Pipelines;
 using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Tests.Transport;
+using Grid.Transport;
 using Xunit;
 
 namespace Grid.Tests.Client;
@@ -17,7 +18,6 @@ public sealed class StarvedPoolTests
 
     private readonly VirtualTime _time = new();
     private readonly StepQueue _pool = new();
-    private long _nowMs;
 
     [Theory]
     [InlineData(false, true)]
@@ -28,14 +28,17 @@ public sealed class StarvedPoolTests
     {
         StepQueue work = new();
         GridClientOptions options = new() { Timeout = TimeSpan.FromMilliseconds(TimeoutMs) };
-        OperationDispatcher dispatcher = new(options, new ShardRouter(new Silent(), new RouteTable()), new Silent(), _time, work, new Random(1));
+        ShardRouter router = new(new Silent(), new RouteTable());
+        OperationDispatcher dispatcher = new(options, router, new Silent(), _time, work, new Random(1));
         dispatcher.Calls.PoolDelay = new PoolDelay(_pool, _time);
         IKeyspace<string, string> keys = new GridClient(dispatcher, GridJsonSerializer.Instance).GetKeyspace<string, string>("k");
 
         // The time in which the client is idle is no delay.
         Advance(10 * TimeoutMs);
         CancellationToken token = TestContext.Current.CancellationToken;
-        Task call = isWrite ? keys.SetAsync("a", "b", cancellationToken: token).AsTask() : keys.GetAsync("a", cancellationToken: token).AsTask();
+        Task call = isWrite
+            ? keys.SetAsync("a", "b", cancellationToken: token).AsTask()
+            : keys.GetAsync("a", cancellationToken: token).AsTask();
         for (int step = 0; step < TimeoutMs; step++)
         {
             work.RunAll();
@@ -63,7 +66,7 @@ public sealed class StarvedPoolTests
         Assert.Empty(delay.Describe(TimeoutMs));
     }
 
-    private void Advance(int ms) => _time.AdvanceTo(_nowMs += ms);
+    private void Advance(int ms) => _time.AdvanceTo(_time.NowMs + ms);
 
     private sealed class Silent : IShardTransport, IClusterInfoSource
     {
