@@ -1,30 +1,32 @@
 using Grid.Caching;
 using Grid.Client;
-using Grid.Testing;
+using Grid.Cluster.Tests.Embedding;
 using Grid.WorkQueues;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Xunit;
 
-namespace Grid.Tests.Client;
+namespace Grid.Cluster.Tests.Client;
 
 /// <summary>Tests that a UI thread can block on each kind of call, because nothing is posted to its synchronization context.</summary>
-public sealed class BlockedContextTests
+public sealed class BlockedContextTests(EmbeddedSilo silo) : IClassFixture<EmbeddedSilo>
 {
     [Fact]
     public async Task No_call_posts_to_the_context_of_a_thread_that_blocks_on_it()
     {
-        await using InProcessGrid grid = new();
-        await using ServiceProvider services = new ServiceCollection()
-            .AddSingleton<IGrid>(grid).AddGridDistributedCache().AddGridHybridCache().BuildServiceProvider();
+        using IHost host = EmbeddedHost.Build(
+            static builder => builder.Services.AddGridDistributedCache().AddGridHybridCache(),
+            [$"ConnectionStrings:grid={EmbeddedHost.GatewayOf(silo.Host)}"]);
+        await host.StartAsync(TestContext.Current.CancellationToken);
         BlockedContext context = new();
 
         await Task.Factory.StartNew(
             () =>
             {
                 SynchronizationContext.SetSynchronizationContext(context);
-                foreach ((string name, Func<Task> call) in CallsOf(grid, services))
+                foreach ((string name, Func<Task> call) in CallsOf(EmbeddedHost.GridOf(host), host.Services))
                 {
                     call().GetAwaiter().GetResult();
                     Assert.True(context.Posts == 0, $"{name} has posted to the context.");
