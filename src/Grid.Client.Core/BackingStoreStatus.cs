@@ -1,69 +1,52 @@
 namespace Grid.Client;
 
 /// <summary>The state of a keyspace's backing store, on the primaries of one silo or of the whole cluster.</summary>
-[GenerateSerializer]
-[Immutable]
-[Alias("Grid.BackingStoreStatus")]
 public sealed record BackingStoreStatus
 {
     /// <summary>The keyspace.</summary>
-    [Id(0)]
     public required string Keyspace { get; init; }
 
     /// <summary>The number of keys whose latest write or delete is not stored yet, including those that are set aside.</summary>
-    [Id(1)]
     public long UnsavedEntries { get; init; }
 
     /// <summary>The age of the oldest unsaved write that is not set aside, or zero if there is none.</summary>
-    [Id(2)]
     public TimeSpan OldestUnsavedAge { get; init; }
 
     /// <summary>The number of keys that failed while the store accepted others. They are retried in the background.</summary>
-    [Id(3)]
     public long SetAsideEntries { get; init; }
 
     /// <summary>Whether a shard has unsaved entries, and its latest attempt to store a batch failed or timed out.</summary>
-    [Id(4)]
     public bool IsFailing { get; init; }
 
     /// <summary>The number of shards that have reached <see cref="BackingStoreOptions.MaxUnsavedEntriesPerShard"/>.</summary>
-    [Id(5)]
     public int FullShards { get; init; }
 
     /// <summary>
     /// The latest error of loading or storing, which may have passed since, or null if the current primaries have had none.
     /// </summary>
-    [Id(6)]
     public string? LastError { get; init; }
 
     /// <summary>The time of <see cref="LastError"/>, or null.</summary>
-    [Id(7)]
     public DateTimeOffset? LastErrorAt { get; init; }
 
     /// <summary>
     /// The reason why a silo refuses to load and write keys, such as a missing registration, with its remedy; otherwise null.
     /// </summary>
-    [Id(8)]
     public string? Problem { get; init; }
 
     /// <summary>Whether a silo is still running its <see cref="BackingStoreOptions.Preload"/>.</summary>
-    [Id(9)]
     public bool IsPreloading { get; init; }
 
     /// <summary>The number of keys that the preload has processed. For several silos, it is the highest.</summary>
-    [Id(10)]
     public long PreloadedKeys { get; init; }
 
     /// <summary>When writes are stored.</summary>
-    [Id(11)]
     public BackingStoreMode Mode { get; init; }
 
     /// <summary>The value of <see cref="BackingStoreOptions.MaxUnsavedEntriesPerShard"/>, or 0 if the store is not registered.</summary>
-    [Id(12)]
     public int MaxUnsavedEntriesPerShard { get; init; }
 
     /// <summary>The reason why the store refuses all writes, such as a save hook that would store a wrong row; otherwise null.</summary>
-    [Id(13)]
     public string? Refusal { get; init; }
 
     /// <summary>Combines this status with that of other shards or silos for the same keyspace.</summary>

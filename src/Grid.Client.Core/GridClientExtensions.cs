@@ -199,7 +199,10 @@ public static partial class GridClientExtensions
         dispatcher.Outages.OnChanged = logger is null ? null : cause => LogOutage(logger, cause);
         Serializer serializer = provider.GetService<Serializer>() ?? orleans.GetRequiredService<Serializer>();
         KeyspaceSettingsCalls settings = new(orleans, own, options.Timeout, watch) { Outages = dispatcher.Outages };
-        OrleansGridSerializer standard = new(() => serializer) { Contracts = [.. provider.GetServices<KeyspaceContract>()] };
+        DefaultGridSerializer standard = Type.GetType("Grid.Client.Serialization.OrleansGridSerializer, Grid.Client") is { } withOrleans
+            ? (DefaultGridSerializer)Activator.CreateInstance(withOrleans, () => serializer)!
+            : new();
+        standard.Contracts = [.. provider.GetServices<KeyspaceContract>()];
         NearCache? near = options.MaxNearCacheBytes > 0 ? new NearCache(dispatcher) : null;
         return new GridClient(dispatcher, options.Serializer ?? standard, transport, settings)
         {

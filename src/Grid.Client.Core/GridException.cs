@@ -1,8 +1,6 @@
 namespace Grid.Client;
 
 /// <summary>The base class for errors from grid operations. The derived type indicates whether the operation took effect.</summary>
-[GenerateSerializer]
-[Alias("Grid.GridException")]
 public class GridException : Exception
 {
     /// <summary>Initializes a new instance of the <see cref="GridException"/> class.</summary>
@@ -14,11 +12,9 @@ public class GridException : Exception
     }
 
     /// <summary>The affected shard, or null if it is unknown.</summary>
-    [Id(0)]
     public int? Shard { get; init; }
 
     /// <summary>The affected keyspace, or null if there is none.</summary>
-    [Id(1)]
     public string? Keyspace { get; init; }
 
     /// <summary>Whether the cause needs a change to the deployment or configuration, although the type suggests a retry.</summary>
@@ -52,8 +48,6 @@ public class GridException : Exception
 }
 
 /// <summary>The exception that is thrown when a read, or a write that was not applied, times out. It is safe to retry.</summary>
-[GenerateSerializer]
-[Alias("Grid.GridTimeoutException")]
 public sealed class GridTimeoutException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
@@ -65,16 +59,12 @@ public sealed class GridTimeoutException(string message, Exception? innerExcepti
 /// elapsed or that the shard dropped the client's session data, which can happen with thousands of clients or with tens of thousands of
 /// writes in flight to one shard.
 /// </remarks>
-[GenerateSerializer]
-[Alias("Grid.GridIndeterminateException")]
 public sealed class GridIndeterminateException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
 /// The exception that is thrown when fewer than <c>MinInSync</c> replicas are in sync until a replicated write times out. The write was not
 /// applied.
 /// </summary>
-[GenerateSerializer]
-[Alias("Grid.GridNotEnoughReplicasException")]
 public sealed class GridNotEnoughReplicasException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
@@ -82,57 +72,41 @@ public sealed class GridNotEnoughReplicasException(string message, Exception? in
 /// <see cref="Durability.Persisted"/> needs the disk of every in-sync copy. <see cref="Durability.Replicated"/> needs one of them if the
 /// silos have data directories.
 /// </summary>
-[GenerateSerializer]
-[Alias("Grid.GridNotPersistedException")]
 public sealed class GridNotPersistedException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>The exception that is thrown when a shard has no available primary before the timeout. The operation was not applied.</summary>
-[GenerateSerializer]
-[Alias("Grid.GridUnavailableException")]
 public sealed class GridUnavailableException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
 /// The exception that is thrown when a limit is reached: the outstanding work of the client or shard, the number of keyspaces in a shard,
 /// or the data in a keyspace or silo. The operation was not applied. The message says what to do.
 /// </summary>
-[GenerateSerializer]
-[Alias("Grid.GridOverloadedException")]
 public sealed class GridOverloadedException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>The exception that is thrown when the client cannot authenticate or its user lacks a permission. Nothing was changed.</summary>
-[GenerateSerializer]
-[Alias("Grid.GridAccessDeniedException")]
 public sealed class GridAccessDeniedException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
 /// The exception that is thrown when settings or an entry were changed by someone else after they were read. The change was not applied.
 /// Read them again and retry.
 /// </summary>
-[GenerateSerializer]
-[Alias("Grid.GridConflictException")]
 public sealed class GridConflictException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
 /// The exception that is thrown when an increment finds a value that is not an integer, or would overflow 64 bits. The increment was not
 /// applied.
 /// </summary>
-[GenerateSerializer]
-[Alias("Grid.GridCounterException")]
 public sealed class GridCounterException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
 /// The exception that is thrown when a key or value cannot be serialized, or cannot be deserialized as the requested type.
 /// </summary>
-[GenerateSerializer]
-[Alias("Grid.GridSerializationException")]
 public sealed class GridSerializationException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
 /// The exception that is thrown when parts of a multi-key or all-shard call fail. The other parts took effect. Each exception in
 /// <see cref="Failures"/> indicates the outcome of its part.
 /// </summary>
-[GenerateSerializer]
-[Alias("Grid.GridManyException")]
 public sealed class GridManyException : GridException
 {
     /// <summary>Initializes a new instance of the <see cref="GridManyException"/> class.</summary>
@@ -154,36 +128,27 @@ public sealed class GridManyException : GridException
     };
 
     /// <summary>The failed parts, ordered by index.</summary>
-    [Id(0)]
     public IReadOnlyList<GridFailure> Failures { get; }
 }
 
 /// <summary>Describes the failure of one part of a call.</summary>
 /// <param name="Index">The index of the key in the call, or the shard number for a call on all shards.</param>
 /// <param name="Error">The exception for that part.</param>
-[GenerateSerializer]
-[Alias("Grid.GridFailure")]
-public sealed record GridFailure([property: Id(0)] int Index, [property: Id(1)] Exception Error);
+public sealed record GridFailure(int Index, Exception Error);
 
 /// <summary>The exception that is thrown when a key holds another type than the operation needs. Nothing was changed.</summary>
-[GenerateSerializer]
-[Alias("Grid.GridWrongTypeException")]
 public sealed class GridWrongTypeException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
 /// The exception that is thrown when the keys of an atomic operation can't be located, because a keyspace is changing its
 /// routing. Nothing was changed. Retry the operation.
 /// </summary>
-[GenerateSerializer]
-[Alias("Grid.GridCrossShardException")]
 public sealed class GridCrossShardException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
 /// The exception that is thrown when a shard rejects an operation on a collection, a batch or a procedure call, and no more specific
 /// exception applies. Nothing was changed.
 /// </summary>
-[GenerateSerializer]
-[Alias("Grid.GridCommandException")]
 public sealed class GridCommandException : GridException
 {
     /// <summary>Initializes a new instance of the <see cref="GridCommandException"/> class.</summary>
@@ -200,7 +165,6 @@ public sealed class GridCommandException : GridException
     /// for a write to a keyspace that follows another system, <c>LOADING</c> for a read of one that is being copied and for any use of one
     /// that is being restored, or <c>ERR</c> for most other errors.
     /// </summary>
-    [Id(0)]
     public string Code { get; }
 }
 
@@ -208,8 +172,6 @@ public sealed class GridCommandException : GridException
 /// The exception that is thrown when a write would give two entries the same value in a unique index, in which case nothing was changed, or
 /// when a unique index cannot be created because existing entries have duplicates.
 /// </summary>
-[GenerateSerializer]
-[Alias("Grid.GridDuplicateException")]
 public sealed class GridDuplicateException : GridException
 {
     /// <summary>Initializes a new instance of the <see cref="GridDuplicateException"/> class.</summary>
@@ -222,23 +184,17 @@ public sealed class GridDuplicateException : GridException
     }
 
     /// <summary>The <see cref="KeyspaceIndex.Name"/> of the unique index, such as <c>email</c>.</summary>
-    [Id(0)]
     public string Index { get; }
 
     /// <summary>
     /// If the index could not be created, the serialized keys of the entries that share a value: up to 100 keys for each of up to 100
     /// values. Empty for a write.
     /// </summary>
-    [Id(1)]
     public IReadOnlyList<IReadOnlyList<byte[]>> Duplicates { get; init; } = [];
 }
 
 /// <summary>The exception that is thrown when a procedure throws. The message has the original type and message. Nothing was changed.</summary>
-[GenerateSerializer]
-[Alias("Grid.GridProcedureException")]
 public sealed class GridProcedureException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>The exception that is thrown when the silo of a shard's primary does not have the procedure. Nothing was changed.</summary>
-[GenerateSerializer]
-[Alias("Grid.GridProcedureNotFoundException")]
 public sealed class GridProcedureNotFoundException(string message, Exception? innerException = null) : GridException(message, innerException);

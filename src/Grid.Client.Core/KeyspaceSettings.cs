@@ -28,9 +28,6 @@ public enum KeyspaceEviction
 /// <see cref="KeyspaceOptions"/>, which apply to one object in one process.
 /// </summary>
 /// <remarks>This type is persisted, so its field ids and their meanings must never change.</remarks>
-[GenerateSerializer]
-[Immutable]
-[Alias("Grid.KeyspaceSettings")]
 public sealed record KeyspaceSettings
 {
     private const long BytesMaxLeast = 1 << 20;
@@ -41,34 +38,29 @@ public sealed record KeyspaceSettings
     /// The maximum number of entries in the cluster, excluding replicas, or null for no limit. The minimum is 1.
     /// Concurrent writes on different silos can exceed it slightly.
     /// </summary>
-    [Id(0)]
     public long? EntriesMax { get; init; }
 
     /// <summary>
     /// The maximum memory for entries in the cluster, in bytes, excluding indexes and replicas, or null for no limit. The minimum is 1 MiB.
     /// A single entry can take all of it.
     /// </summary>
-    [Id(1)]
     public long? BytesMax { get; init; }
 
     /// <summary>
     /// The eviction policy for when the keyspace or a silo reaches its limit. The default is <see cref="KeyspaceEviction.None"/>.
     /// </summary>
-    [Id(2)]
     public KeyspaceEviction Eviction { get; init; }
 
     /// <summary>
     /// The time to live of entries and counters written without one, from 1 ms to 100 years, or null for none. Existing entries keep their
     /// expiry.
     /// </summary>
-    [Id(3)]
     public TimeSpan? TimeToLive { get; init; }
 
     /// <summary>
     /// The version returned by <see cref="IGrid.GetKeyspaceSettingsAsync"/>, or 0 if the cluster stores no settings. An update fails if the
     /// stored version differs. Use null to update unconditionally.
     /// </summary>
-    [Id(4)]
     public ulong? Version { get; init; }
 
     /// <summary>
@@ -76,7 +68,6 @@ public sealed record KeyspaceSettings
     /// this. Only reads on the primary's silo count, not <see cref="ReadMode.Local"/> reads on other silos. Removal can be up to an eighth
     /// late, and later for a few entries. A failover restarts the timer. Near caches do not keep the entries of such a keyspace.
     /// </summary>
-    [Id(5)]
     public TimeSpan? IdleTime { get; init; }
 
     /// <summary>
@@ -84,7 +75,6 @@ public sealed record KeyspaceSettings
     /// shards, which is the default; or null to leave this unchanged. It can be changed only while the keyspace has no entries. Settings
     /// that are read from the cluster have true or null.
     /// </summary>
-    [Id(6)]
     public bool? SingleShard { get; init; }
 
     /// <summary>
@@ -101,14 +91,12 @@ public sealed record KeyspaceSettings
     }
 
     /// <summary><see cref="PrefixRules"/> as one string, so that settings with the same rules are equal.</summary>
-    [Id(7)]
     internal string? PrefixRuleText { get; init; }
 
     /// <summary>
     /// False to remove the keyspace's <see cref="IBackingStore{TKey, TValue}"/>, which needs an empty keyspace and lasts only if no silo
     /// registers it. Any other value leaves this unchanged. Settings that are read from the cluster have true or null.
     /// </summary>
-    [Id(8)]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? HasBackingStore { get; init; }
 
@@ -117,7 +105,6 @@ public sealed record KeyspaceSettings
     /// each of them has dropped its key, which takes up to 750 ms if one has died. Use it for data that is read far more often than it is
     /// written. The default is false. It cannot be combined with <see cref="IdleTime"/>, and has no effect with a backing store.
     /// </summary>
-    [Id(9)]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool LeasedCache { get; init; }
 

@@ -1,4 +1,5 @@
 using System.Reflection;
+using Grid.Client.Serialization;
 using Grid.Client.Serialization.RoundTrips;
 using Grid.Client.TypeChanges;
 using Microsoft.Extensions.DependencyInjection;
@@ -42,7 +43,7 @@ internal sealed class StateSerializer : IGrainStorageSerializer
         StoredFormat? format = configured switch
         {
             _ when Settings is not null => NewtonsoftFormat.Of(Settings),
-            OrleansGrainStorageSerializer => StoredFormat.Binary,
+            OrleansGrainStorageSerializer => OrleansFormat.Binary,
             SystemTextJsonGrainStorageSerializer => StoredFormat.Json with { StoresAsIs = null },
             _ => null,
         };

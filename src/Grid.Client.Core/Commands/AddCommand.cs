@@ -50,7 +50,7 @@ internal static class AddCommand
     {
         if (delta is double amount && !double.IsFinite(amount))
             throw new ArgumentOutOfRangeException(nameof(delta), delta, "The amount must be a finite number.");
-        if (channel.Serializer is OrleansGridSerializer)
+        if (channel.Serializer is DefaultGridSerializer)
             options |= AddOptions.OrleansFormat;
         return CommandBuilder.Start("GRID.ADD"u8)
             .Add(key)

@@ -17,7 +17,7 @@ internal interface IProcedureCall
 
 /// <summary>Runs the commands of a procedure synchronously on its shard.</summary>
 internal sealed class ShardChannel(IProcedureCall call, string keyspace, IGridSerializer serializer, TypeGuard guard)
-    : CommandChannel(keyspace, OrleansGridSerializer.ForKeyspace(serializer, keyspace))
+    : CommandChannel(keyspace, DefaultGridSerializer.ForKeyspace(serializer, keyspace))
 {
     public override UpdateScope Scope => call.Scope;
 

@@ -98,13 +98,13 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
         };
 
     private IGridSerializer SerializerOf(string name, KeyspaceOptions? options) =>
-        options?.Serializer ?? OrleansGridSerializer.ForKeyspace(serializer, name);
+        options?.Serializer ?? DefaultGridSerializer.ForKeyspace(serializer, name);
 
     private IGridSerializer AdaptToEntities<TValue>(string name, IGridSerializer own)
     {
         Checks.KeyspaceName(name);
         EntityKeyspaces? entities = dispatcher.Cluster.Entities;
-        if (entities?.Contains(name) is false || own is not OrleansGridSerializer standard)
+        if (entities?.Contains(name) is false || own is not DefaultGridSerializer standard)
             return own;
         return Form<TValue>.For(own) is JsonForm<TValue> { HasDefaultContract: true } form
             ? standard.With(entities?.FormOf(name, form) ?? new EntityForm<TValue>(name, form, () => dispatcher.Cluster.Entities))

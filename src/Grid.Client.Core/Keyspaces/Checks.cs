@@ -111,7 +111,7 @@ internal static class Checks
     public static KeyEncoding? EncodingOfKeys(KeyEncoding? encoding, IGridSerializer serializer) => encoding switch
     {
         null or KeyEncoding.Serialized => encoding,
-        KeyEncoding.Normalized when serializer is Serialization.OrleansGridSerializer => encoding,
+        KeyEncoding.Normalized when serializer is Serialization.DefaultGridSerializer => encoding,
         KeyEncoding.Normalized => throw new ArgumentException("KeyEncoding.Normalized requires the default serializer.", nameof(encoding)),
         _ => throw new ArgumentOutOfRangeException(nameof(encoding), encoding, "KeyEncoding must be Serialized or Normalized."),
     };

@@ -221,7 +221,7 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
         }
     }
 
-    private string DescribeKeyEncodings() => serializer is OrleansGridSerializer && !HasBackingStore()
+    private string DescribeKeyEncodings() => serializer is DefaultGridSerializer && !HasBackingStore()
         ? "In all clients of the keyspace, set KeyspaceOptions.KeyEncoding to KeyEncoding.Normalized, and call MigrateKeysAsync if it " +
             "has entries. To keep the stored bytes instead, set it to KeyEncoding.Serialized, and give each key one form. A keyspace " +
             "with a backing store has only that choice."

@@ -103,7 +103,7 @@ internal abstract class Form<T>
 
     /// <summary>Returns the encoding for <typeparamref name="T"/>.</summary>
     public static Form<T> For(IGridSerializer serializer) =>
-        BuiltIn ?? (serializer is OrleansGridSerializer own ? own.FormOf<T>() : new SerializedForm<T>(serializer));
+        BuiltIn ?? (serializer is DefaultGridSerializer own ? own.FormOf<T>() : new SerializedForm<T>(serializer));
 
     /// <summary>Returns the encoding for values, which the declared type selects.</summary>
     public static Form<T> ForValues(IGridSerializer serializer) => For(serializer).Values;
@@ -111,7 +111,7 @@ internal abstract class Form<T>
     /// <summary>Returns the encoding for the hash fields and set members that are not normalized.</summary>
     /// <remarks>The Orleans format is unsuitable: it writes a back reference where two members of a value are the same instance.</remarks>
     public static Form<T> ForMembers(IGridSerializer serializer) =>
-        BuiltIn ?? (serializer is OrleansGridSerializer ? JsonForm<T>.Shared : new SerializedForm<T>(serializer));
+        BuiltIn ?? (serializer is DefaultGridSerializer ? JsonForm<T>.Shared : new SerializedForm<T>(serializer));
 }
 
 /// <summary>Delegates to a serializer.</summary>

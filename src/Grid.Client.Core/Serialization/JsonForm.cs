@@ -48,7 +48,7 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
 
     public override T Read(ReadOnlySpan<byte> source)
     {
-        if (Binary is not null && OrleansGridSerializer.IsOrleans(source))
+        if (Binary is not null && DefaultGridSerializer.IsOrleans(source))
             return Binary.Read(source);
         if (source.StartsWith(ByteOrderMark))
             source = source[ByteOrderMark.Length..];
@@ -56,11 +56,12 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
         {
             return HasDefaultContract ? ReadGuarded(source) : JsonSerializer.Deserialize(source, Contract)!;
         }
-        catch (JsonException) when (OrleansGridSerializer.IsOrleans(source))
+        catch (JsonException) when (DefaultGridSerializer.IsOrleans(source))
         {
             throw new NotSupportedException(
                 $"the data ({source.Length} bytes) was written by the Orleans serializer or is not a {typeof(T).Name}, and {typeof(T).Name} " +
-                "has no Orleans codec now. Restore its [GenerateSerializer] and [Id(n)] attributes.");
+                "has no Orleans codec now. Restore its [GenerateSerializer] and [Id(n)] attributes, and reference the package " +
+                "Grid.Client.");
         }
     }
 

@@ -23,7 +23,7 @@ internal sealed record KeyRisks(string? Json, string? Binary, string? Other)
     private static readonly HashSet<Type> ExactTypes =
     [
         typeof(string), typeof(Guid), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan), typeof(Int128), typeof(UInt128),
-        typeof(BigInteger), typeof(Version), typeof(IPAddress), typeof(GrainId), typeof(GrainType), typeof(IdSpan),
+        typeof(BigInteger), typeof(Version), typeof(IPAddress),
     ];
 
     private static readonly Type[] Sequences =
@@ -46,7 +46,8 @@ internal sealed record KeyRisks(string? Json, string? Binary, string? Other)
 
     /// <summary>Returns whether a type of a library has only one representation of each value.</summary>
     public static bool IsExact(Type type) =>
-        type.IsEnum || ExactTypes.Contains(type) || (type.IsPrimitive && type != typeof(double) && type != typeof(float));
+        type.IsEnum || ExactTypes.Contains(type) || (type.IsPrimitive && type != typeof(double) && type != typeof(float))
+        || type is { Namespace: "Orleans.Runtime", Name: "GrainId" or "GrainType" or "IdSpan" };
 
     /// <summary>Returns whether a type has an <c>Equals</c> that no compiler has generated, which can ignore a difference.</summary>
     public static bool HasOwnEquality(Type type)

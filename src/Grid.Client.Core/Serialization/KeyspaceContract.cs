@@ -6,5 +6,5 @@ internal abstract class KeyspaceContract
     public abstract string Keyspace { get; }
 
     /// <summary>Returns the serializer for the keyspace's keys and values.</summary>
-    public abstract IGridSerializer Adapt(OrleansGridSerializer serializer);
+    public abstract IGridSerializer Adapt(DefaultGridSerializer serializer);
 }

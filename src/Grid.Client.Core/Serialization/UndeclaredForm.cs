@@ -30,7 +30,7 @@ internal sealed class UndeclaredForm<T>(Form<T> serialized, Func<string> remedy)
         serialized.Write(value, staged.Writer);
         string? risk = Effective switch
         {
-            CodecForm<T> when OrleansGridSerializer.IsOrleans(staged.Bytes) => risks.Binary,
+            CodecForm<T> when DefaultGridSerializer.IsOrleans(staged.Bytes) => risks.Binary,
             CodecForm<T> or JsonForm<T> { HasDefaultContract: true } => risks.Json,
             _ => risks.Other,
         };

@@ -19,7 +19,7 @@ internal static class UnknownMembers
 
     /// <summary>Returns whether the default JSON contract describes some bytes of a form.</summary>
     public static bool HasContract<T>(Form<T> form, ReadOnlySpan<byte> bytes) => MemberPaths.IsComposite(bytes) && (form.Effective
-        is JsonForm<T> { HasDefaultContract: true } || (form.Effective is CodecForm<T> && !OrleansGridSerializer.IsOrleans(bytes)));
+        is JsonForm<T> { HasDefaultContract: true } || (form.Effective is CodecForm<T> && !DefaultGridSerializer.IsOrleans(bytes)));
 
     /// <summary>Describes a stored value. Returns null if its type knows all members.</summary>
     public static ValueTree? Find<T>(Form<T> form, ReadOnlySpan<byte> stored)

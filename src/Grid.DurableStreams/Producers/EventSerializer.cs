@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Grid.Client.Serialization;
 using Grid.Client.Serialization.RoundTrips;
 using Grid.Client.TypeChanges;
 using Grid.DurableStreams.Storage;
@@ -24,7 +25,7 @@ internal sealed class EventSerializer(Serializer serializer, TypeGuard guard, st
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    private readonly RoundTripCheck _check = new(StoredFormat.Binary);
+    private readonly RoundTripCheck _check = new(OrleansFormat.Binary);
     private readonly Serializer<object?> _events = serializer.GetSerializer<object?>();
     private readonly Serializer<Dictionary<string, object>> _contexts = serializer.GetSerializer<Dictionary<string, object>>();
 

@@ -11,13 +11,13 @@ internal sealed class EntityContract<TContext, TKey, TEntity>(IServiceProvider s
     where TKey : notnull
     where TEntity : class
 {
-    private OrleansGridSerializer? _adapted;
+    private DefaultGridSerializer? _adapted;
 
     public override string Keyspace => keyspace;
 
-    public override IGridSerializer Adapt(OrleansGridSerializer serializer) => _adapted ??= Create(serializer);
+    public override IGridSerializer Adapt(DefaultGridSerializer serializer) => _adapted ??= Create(serializer);
 
-    private OrleansGridSerializer Create(OrleansGridSerializer serializer)
+    private DefaultGridSerializer Create(DefaultGridSerializer serializer)
     {
         EntityTable<TKey, TEntity> table = new ContextSource(services, typeof(TContext), keyspace)
             .Inspect(context => new EntityTable<TKey, TEntity>(context, keyspace, BackingStoreMode.ReadOnly));

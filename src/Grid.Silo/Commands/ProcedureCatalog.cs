@@ -47,7 +47,7 @@ internal static class ProcedureCatalog
         Assembly assembly = Assembly.LoadFrom(path);
 
         // The host's Orleans serializer was built without this assembly, so it lacks the codecs of its types.
-        if (serializer is OrleansGridSerializer)
+        if (serializer is DefaultGridSerializer)
         {
             Serializer orleans = new ServiceCollection().AddSerializer(builder => builder.AddAssembly(assembly)).BuildServiceProvider()
                 .GetRequiredService<Serializer>();

@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 
 namespace Grid.Client.Serialization.RoundTrips;
@@ -24,26 +23,9 @@ internal sealed record StoredFormat(
             "store only its elements. To exclude it, add [JsonIgnore]",
         "Add [JsonDerivedType] with a name to its base type, or declare the concrete type");
 
-    /// <summary>The Orleans format. A type without a generated codec is written by another serializer, with its own attributes.</summary>
-    public static StoredFormat Binary { get; } = new(
-        static member => FindGenerator(member) is null
-            && member.CustomAttributes.Any(static one => one.AttributeType.Name.Contains("Ignore", StringComparison.Ordinal)),
-        static member => FindGenerator(member) is not null && (member.IsDefined(typeof(IdAttribute)) || IsPositional(member)),
-        "Give it an [Id(n)] and its class [GenerateSerializer], or exclude its field with [NonSerialized]",
-        "Add [GenerateSerializer] to it")
-    { SetsFields = true };
-
     /// <summary>Whether deserialization needs neither a public setter nor a constructor's parameter.</summary>
     public bool SetsFields { get; init; }
 
     /// <summary>Whether a dictionary's key that begins with <c>$</c> can be mistaken for metadata.</summary>
     public bool ReservesKeys { get; init; }
-
-    private static GenerateSerializerAttribute? FindGenerator(MemberInfo member) =>
-        member.DeclaringType!.GetCustomAttribute<GenerateSerializerAttribute>(inherit: false);
-
-    /// <summary>The compiler generates <c>Deconstruct</c> with the parameters of a record's primary constructor.</summary>
-    private static bool IsPositional(MemberInfo member) => member.DeclaringType!.GetMethods(TypeFacts.Declared)
-        .Where(static method => method.Name == "Deconstruct" && method.IsDefined(typeof(CompilerGeneratedAttribute)))
-        .Any(method => method.GetParameters().Any(parameter => parameter.Name == member.Name));
 }
