@@ -21,8 +21,7 @@ public sealed class GridClientOptions
 
     /// <summary>
     /// The zone of a client outside the silos. Its gets then go to a copy in that zone, with the same guarantee. The name must equal that
-    /// of the silos' zone, and <see cref="ConnectionString"/> must include their gateways. The default is null, which sends all gets to the
-    /// primaries. A client inside a silo has the silo's zone.
+    /// of the silos' zone. The default is null, which sends all gets to the primaries. A client inside a silo has the silo's zone.
     /// </summary>
     public string? Zone { get; set; }
 
@@ -49,7 +48,7 @@ public sealed class GridClientOptions
 
     /// <summary>
     /// The maximum number of bundles in flight to one silo. A bundle is one call that carries the ready batches of all shards on that silo.
-    /// With 0, each batch is a separate grain call. The default is 2; the range is 0 to 16.
+    /// With 0, each batch is a separate grain call. The default is 2; the range is 0 to 16. Direct connections do not use bundles.
     /// </summary>
     public int BundlesInFlightMax { get; set; } = 2;
 
@@ -144,4 +143,7 @@ public sealed class GridClientOptions
     /// false, Grid logs a warning, counts the loss and continues.
     /// </summary>
     public bool StrictTypes { get; set; } = true;
+
+    /// <summary>Whether the client behaves as it does without the package Grid.Client, even if this process has it.</summary>
+    internal bool IgnoresOrleans { get; set; }
 }

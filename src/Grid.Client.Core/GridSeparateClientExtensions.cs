@@ -1,7 +1,11 @@
+using Grid.Client.Connections;
 using Grid.Client.Hosting;
+using Grid.Client.Routes;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Client;
 
@@ -34,9 +38,33 @@ public static class GridSeparateClientExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         services.AddOptions<GridClientOptions>().Configure(options => configure?.Invoke(options));
-        services.AddMetrics();
-        services.TryAddSingleton<SeparateClient>();
-        services.Replace(ServiceDescriptor.Singleton(static provider => provider.GetRequiredService<SeparateClient>().CreateGrid()));
-        return services.AddHostedService<ClientStart>();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<GridClientOptions>, GridClientOptionsValidator>());
+        services.TryAddSingleton(new SeparateGrid());
+        services.Replace(ServiceDescriptor.Singleton<IGrid>(Create));
+        ClientStart.AddTo(services, new StartedClient(Key: null, MayUseOrleans: false));
+        OrleansPackage.Integration?.AddSerializerTo(services);
+        return services;
+    }
+
+    private static GridClient Create(IServiceProvider services)
+    {
+        if (services.GetRequiredService<IServiceProviderIsService>().IsService(typeof(IGridTransport)))
+            throw new InvalidOperationException("A host can use only one grid. Remove AddGrid() or AddSeparateGridClient().");
+        GridClientOptions options = services.GetRequiredService<IOptions<GridClientOptions>>().Value;
+        IConfiguration? configuration = services.GetService<IConfiguration>();
+
+        // The options are not registered, because the application's silo or Orleans client would use them too.
+        ConfigureOptions<GridSecurityOptions> section = new(security => SecuritySection.Read(configuration, security));
+        GridSecurityOptions security = new OptionsFactory<GridSecurityOptions>(
+            [section, .. services.GetServices<IConfigureOptions<GridSecurityOptions>>()],
+            services.GetServices<IPostConfigureOptions<GridSecurityOptions>>()).Create(Options.DefaultName);
+
+        // The Orleans section, which can name a connection string, describes the application's cluster.
+        string? text = options.ConnectionString ?? configuration?.GetConnectionString(ConnectionText.Name);
+        ClusterTarget target = ClusterTarget.Of(ConnectionText.Read(text, configuration: null), services);
+        return GridFactory.CreateDirect(options, target, GridFactory.CreateSecurity(security, services), services);
     }
 }
+
+/// <summary>Marks the services of an application that has called <c>AddSeparateGridClient()</c>.</summary>
+internal sealed class SeparateGrid;

@@ -1,3 +1,4 @@
+using Grid.Client.Connections;
 using Grid.Client.OrleansInternals;
 using Grid.Client.Security;
 using Grid.Security.OrleansInternals;
@@ -47,7 +48,7 @@ internal sealed class ClientsOnSiloPort(
         await (refusal is null ? next(context) : RefusedClients.SendAllAsync(context)).ConfigureAwait(false);
     }
 
-    private byte[] RefuseLogin() => LoginFrame.Answer(LoginAnswer.Refused, GatewayPreamble.DescribeSiloPort(endpoints.Value.GatewayPort));
+    private byte[] RefuseLogin() => LoginFrame.Answer(LoginAnswer.Refused, Refusals.DescribeSiloPort(endpoints.Value.GatewayPort));
 
     /// <summary>Every Orleans client reports a cluster ID that differs from its own, so the explanation takes the place of that ID.</summary>
     /// <returns>Null if the peer is not a client.</returns>
@@ -60,7 +61,7 @@ internal sealed class ClientsOnSiloPort(
             throw new EndOfStreamException();
         if (client.Length == 0)
             return null;
-        GatewayPreamble response = new() { ClusterId = GatewayPreamble.DescribeSiloPort(endpoints.Value.GatewayPort) };
+        GatewayPreamble response = new() { ClusterId = Refusals.DescribeSiloPort(endpoints.Value.GatewayPort) };
         return response.ToFrame(responses);
     }
 }

@@ -26,7 +26,7 @@ internal sealed class ClientHealthCheck(IGrid grid, TimeSpan timeout) : IHealthC
             await grid.WaitUntilReadyAsync(timeout, cancellationToken).ConfigureAwait(false);
             return HealthCheckResult.Healthy("all shards are responding");
         }
-        catch (GridUnavailableException missing)
+        catch (GridException missing)
         {
             return new HealthCheckResult(status, missing.Message, missing);
         }

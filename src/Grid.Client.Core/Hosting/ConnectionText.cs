@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Client.Hosting;
 
@@ -80,6 +81,26 @@ internal sealed record ConnectionText
     /// <summary>The installations to which a client switches as soon as it has lost its cluster.</summary>
     public IReadOnlyList<string> Failover { get; private init; } = [];
 
+    /// <summary>Whether a client also connects to the addresses that the silos report, besides those in this string.</summary>
+    public bool Discovery { get; private init; } = true;
+
+    /// <summary>The <see cref="Gateways"/>, or the address of <c>grid serve</c> on this machine if there are none.</summary>
+    public IReadOnlyList<HostPort> GatewaysOrDefault => Gateways.Count > 0 ? Gateways : [new HostPort("127.0.0.1", GatewayPort)];
+
+    /// <summary>Parses a client's connection string given in code, or else the one in configuration.</summary>
+    /// <exception cref="OptionsValidationException">The connection string is invalid.</exception>
+    public static ConnectionText Read(string? text, IConfiguration? configuration)
+    {
+        string connection = configuration is null ? Name : NameIn(configuration);
+        ConnectionText target = Parse(text ?? configuration?.GetConnectionString(connection), forSilo: false, out string? problem);
+        string name = text is null
+            ? $"ConnectionStrings:{connection}"
+            : $"{nameof(GridClientOptions)}.{nameof(GridClientOptions.ConnectionString)}";
+        return problem is null
+            ? target
+            : throw new OptionsValidationException(nameof(GridClientOptions), typeof(GridClientOptions), [$"{name} {problem}."]);
+    }
+
     /// <summary>
     /// Returns the connection string's name: <c>Orleans:Clustering:ServiceKey</c> if Grid provides clustering and that key is set,
     /// otherwise <see cref="Name"/>.
@@ -111,6 +132,7 @@ internal sealed record ConnectionText
                 "SERVICE" or "SERVICEID" when value.Length > 0 => read with { ServiceId = value },
                 "INSTALLATION" when value.Length > 0 => read with { Installation = value },
                 "FAILOVER" when value.Split(',', Trimmed) is [_, ..] names => read with { Failover = names },
+                "DISCOVERY" when bool.TryParse(value, out bool discovery) => read with { Discovery = discovery },
                 _ => Unknown(read, i, ref problem),
             };
         }

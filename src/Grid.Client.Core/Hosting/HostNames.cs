@@ -10,6 +10,12 @@ internal static class HostNames
     /// <exception cref="SocketException">The name cannot be resolved.</exception>
     public static async Task<IPAddress[]> ResolveAsync(string host) => Known(host) is { } known ? [known] : Preferred(await Dns.GetHostAddressesAsync(host).ConfigureAwait(false));
 
+    /// <summary>Returns the addresses of a host in both families, for a client that tries all of them.</summary>
+    /// <exception cref="SocketException">The name cannot be resolved.</exception>
+    public static Task<IPAddress[]> ResolveBothAsync(string host) => host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        ? Task.FromResult<IPAddress[]>([IPAddress.Loopback, IPAddress.IPv6Loopback])
+        : Known(host) is { } known ? Task.FromResult<IPAddress[]>([known]) : Dns.GetHostAddressesAsync(host);
+
     /// <summary>
     /// Returns a host's first address, or null if it cannot be resolved. Synchronous, for use while the host is being built.
     /// </summary>

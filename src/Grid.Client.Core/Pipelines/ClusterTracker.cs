@@ -1,3 +1,4 @@
+using Grid.Client.Connections;
 using Grid.Client.Contracts;
 using Grid.Client.Operations;
 using Grid.Client.Routes;
@@ -38,6 +39,8 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
     private int _isOpening;
     private int _isChecking;
     private long _checkedAtMs;
+
+    public IClusterInfoSource Source => source;
 
     /// <summary>The shards, or null until the cluster is known.</summary>
     public ShardSet? Shards => _shards;
@@ -147,13 +150,13 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
     }
 
     /// <summary>Creates the error for a call that timed out before the cluster was known.</summary>
-    public GridUnavailableException NotResponding(int timeoutMs)
+    public GridException NotResponding(int timeoutMs)
     {
         if (SiloStart is { IsOver: false } start)
             return start.CreateError();
         Exception? fault = _lastFault;
-        if (fault is GridUnavailableException { IsPermanent: true })
-            return new GridUnavailableException(fault.Message, fault) { IsPermanent = true };
+        if (fault is GridException { IsPermanent: true } refusal)
+            return Refusals.Repeat(refusal);
         return new GridUnavailableException(
             $"The cluster did not respond within {timeoutMs} ms, so nothing was sent. Check that a silo with AddGrid() is running and " +
             $"reachable from this host.{dispatcher.Calls.PoolDelay?.Describe(timeoutMs)} {fault?.Message}", fault);
@@ -202,7 +205,7 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
             {
                 // Retry. Calls that time out in the meantime report this fault.
                 _lastFault = fault;
-                if (fault is GridUnavailableException { IsPermanent: true })
+                if (fault is GridException { IsPermanent: true })
                     dispatcher.Admission.ExpireAll();
             }
 

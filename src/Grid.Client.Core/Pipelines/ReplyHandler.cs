@@ -1,3 +1,4 @@
+using Grid.Client.Connections;
 using Grid.Client.Operations;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;
@@ -50,7 +51,22 @@ internal sealed class ReplyHandler(
     {
         batch.IsUnknown |= wasSent && state.Epoch.Current != 0;
         batch.NeedsSend = batch.AttemptsOut == 0;
+        if (fault is GridAccessDeniedException denial && batch.NeedsSend && !state.Epoch.IsOutcomeUnknown(batch))
+            Deny(batch, denial);
         state.Pause(new Trouble(null, fault.Message, fault));
+    }
+
+    /// <summary>Fails the calls of a batch that was not sent, because the silos reject the client's login.</summary>
+    private void Deny(Batch batch, GridAccessDeniedException denial)
+    {
+        foreach (ref BatchEntry entry in batch.Entries.AsSpan(0, batch.Count))
+        {
+            if (entry.Operation is not { IsOver: false } operation)
+                continue;
+            state.Fail(operation, entry.Index, Refusals.Repeat(denial));
+            entry = default;
+            state.Dispatcher.Calls.NoteAbandoned();
+        }
     }
 
     private static bool HasCompletedAny(Batch answered) =>

@@ -6,7 +6,7 @@ namespace Grid.Client.Pipelines;
 
 /// <summary>Notifies the silos that a client has closed, so that they end its sessions on all their copies.</summary>
 /// <remarks>
-/// It uses only open direct connections, because Orleans has usually stopped when a client is disposed. Nothing is retried: a silo that
+/// It uses only open direct connections, because an Orleans client has usually stopped by now. Nothing is retried: a silo that
 /// misses the notice ends the sessions after their lifetime.
 /// </remarks>
 internal static class SessionClosing

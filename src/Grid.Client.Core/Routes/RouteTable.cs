@@ -12,8 +12,8 @@ namespace Grid.Client.Routes;
 internal sealed class RouteTable(bool throughOtherSilos = false)
 {
     private volatile IRequestChannel?[] _routes = [];
-    private volatile SiloRoute?[] _primaryRoutes = [];
-    private volatile SiloRoute?[] _replicaRoutes = [];
+    private volatile ISiloRoute?[] _primaryRoutes = [];
+    private volatile ISiloRoute?[] _replicaRoutes = [];
     private volatile SiloIdentity?[] _silos = [];
     private volatile bool _wasUsed;
 
@@ -25,14 +25,14 @@ internal sealed class RouteTable(bool throughOtherSilos = false)
     }
 
     /// <summary>Gets or replaces the route to the silo of each shard's primary; null where batches must be forwarded.</summary>
-    public IReadOnlyList<SiloRoute?> PrimaryRoutes
+    public IReadOnlyList<ISiloRoute?> PrimaryRoutes
     {
         get => _primaryRoutes;
         set => _primaryRoutes = [.. value];
     }
 
     /// <summary>Gets or replaces the route to a replica that is nearer than the primary; null where there is none.</summary>
-    public IReadOnlyList<SiloRoute?> ReplicaRoutes
+    public IReadOnlyList<ISiloRoute?> ReplicaRoutes
     {
         get => _replicaRoutes;
         set => _replicaRoutes = [.. value];

@@ -1,24 +1,31 @@
-using Grid.Client.Contracts;
-
 namespace Grid.Client.Routes;
+
+/// <summary>A silo's zone, and the shards of which it has a replica that can answer reads.</summary>
+internal interface ISiloReplicas
+{
+    string Zone { get; }
+
+    int[] Shards { get; }
+}
 
 /// <summary>Chooses the replicas that keep a client's gets in its zone.</summary>
 internal static class ZoneReplicas
 {
     /// <summary>Returns the index of a silo for each shard, or -1 where the gets go to the primary.</summary>
-    /// <param name="info">The locations of the copies.</param>
+    /// <param name="siloOfShard">The index of each primary's silo.</param>
+    /// <param name="replicas">The replicas on each silo, or null without zones.</param>
     /// <param name="zone">The client's zone. Without one, all gets go to the primaries.</param>
-    public static int[] Choose(FrontInfo info, string? zone)
+    public static int[] Choose(int[] siloOfShard, IReadOnlyList<ISiloReplicas>? replicas, string? zone)
     {
-        int[] chosen = [.. info.SiloOfShard.Select(static _ => -1)];
-        if (string.IsNullOrEmpty(zone) || info.Replicas is not { } replicas)
+        int[] chosen = [.. siloOfShard.Select(static _ => -1)];
+        if (string.IsNullOrEmpty(zone) || replicas is null)
             return chosen;
         bool[] isNear = [.. replicas.Select(silo => silo.Zone == zone)];
-        for (int silo = 0; silo < replicas.Length; silo++)
+        for (int silo = 0; silo < replicas.Count; silo++)
         {
             foreach (int shard in isNear[silo] ? replicas[silo].Shards : [])
             {
-                if (shard < chosen.Length && !isNear.ElementAtOrDefault(info.SiloOfShard[shard]))
+                if (shard < chosen.Length && !isNear.ElementAtOrDefault(siloOfShard[shard]))
                     chosen[shard] = silo;
             }
         }

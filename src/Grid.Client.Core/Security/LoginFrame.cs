@@ -30,12 +30,30 @@ internal static class LoginFrame
     private const int HeadBytes = 7;
     private const int MarkBytes = 4;
     private const int TextBytesMax = 8192;
+    private const byte IntroductionKind = 1;
     private const char Between = '\0';
 
     /// <summary>Builds a login request.</summary>
     /// <param name="user">The user name, or empty for token authentication.</param>
     /// <param name="password">The password or token.</param>
     public static byte[] Login(string user, string password) => Make(0, user + Between + password);
+
+    /// <summary>Builds the request that precedes a login at a learned address. A silo accepts it only if it is the one described.</summary>
+    public static byte[] Introduction(string silo, ClusterIdentity cluster) => Make(IntroductionKind, $"{silo} {cluster.Format()}");
+
+    /// <summary>Reads an <see cref="Introduction"/>. If the next login frame is something else, consumes nothing and returns null.</summary>
+    /// <exception cref="InvalidDataException">The frame is invalid.</exception>
+    public static async ValueTask<(string Silo, ClusterIdentity Cluster)?> TryReadIntroductionAsync(
+        PipeReader input, CancellationToken cancellation)
+    {
+        ReadResult read = await input.ReadAtLeastAsync(HeadBytes, cancellation).ConfigureAwait(false);
+        bool isNext = ReadHead(read.Buffer).Kind == IntroductionKind;
+        input.AdvanceTo(read.Buffer.Start);
+        if (!isNext)
+            return null;
+        (_, string text) = await ReadAsync(input, cancellation).ConfigureAwait(false);
+        return (text.Split(' ')[0], ClusterIdentity.Parse(text));
+    }
 
     /// <summary>Builds a login response.</summary>
     public static byte[] Answer(LoginAnswer answer, string text) => Make((byte)answer, text);

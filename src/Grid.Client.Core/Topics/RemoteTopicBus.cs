@@ -1,5 +1,4 @@
 using Grid.Client.Contracts;
-using Grid.Client.Routes;
 
 namespace Grid.Client.Topics;
 
@@ -8,18 +7,15 @@ namespace Grid.Client.Topics;
 /// One call with requests is in flight at a time, which keeps their order. After any failure the bus opens a new session, subscribes again
 /// and then reports a gap to each subscriber. It never sends a message twice.
 /// </remarks>
-/// <param name="newSession">Returns the grain of a session that was never used.</param>
+/// <param name="newSession">Returns a session that was never used.</param>
 /// <param name="timeout">The timeout of a publish, and the time for which other requests wait for a session.</param>
 /// <param name="time">The clock.</param>
-/// <param name="watch">Ends the calls to a silo that is lost.</param>
-internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpan timeout, TimeProvider time, GatewayWatch? watch = null)
-    : ITopicBus
+internal sealed class RemoteTopicBus(Func<Task<IRemoteTopicSession>> newSession, TimeSpan timeout, TimeProvider time) : ITopicBus
 {
     private const long MaxQueuedBytes = 128 << 20;
 
     /// <summary>Longer than Orleans tries to connect to a gateway before it chooses another.</summary>
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan PollHoldTime = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan DeadlineCheckInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(5);
 
@@ -183,8 +179,7 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
         try
         {
             Session session = new(await newSession().ConfigureAwait(false));
-            Task opening = session.Grain.OpenAsync();
-            await (watch?.WaitAsync(opening) ?? opening).WaitAsync(OpenTimeout, time).ConfigureAwait(false);
+            await session.Remote.OpenAsync().WaitAsync(OpenTimeout, time).ConfigureAwait(false);
             lock (_lock)
             {
                 (_session, _openFailure) = (session, null);
@@ -219,8 +214,8 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
         Exception? failure = null;
         try
         {
-            results = await session.Grain.ExecuteAsync([.. batch.Select(static request => request.Message)])
-                .WatchedBy(watch).WaitAsync(ExecuteTimeout, time).ConfigureAwait(false);
+            results = await session.Remote.ExecuteAsync([.. batch.Select(static request => request.Message)])
+                .WaitAsync(ExecuteTimeout, time).ConfigureAwait(false);
         }
         catch (Exception fault)
         {
@@ -296,7 +291,7 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
     {
         while (true)
         {
-            Task<TopicDelivery[]?> poll = PollOnceAsync(session.Grain);
+            Task<TopicDelivery[]?> poll = PollOnceAsync(session.Remote);
             await ((Task)poll).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_lock)
             {
@@ -315,8 +310,8 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
         }
     }
 
-    private async Task<TopicDelivery[]?> PollOnceAsync(ITopicGrain grain) =>
-        await grain.PollAsync().WatchedBy(watch, PollHoldTime).WaitAsync(PollTimeout, time).ConfigureAwait(false);
+    private async Task<TopicDelivery[]?> PollOnceAsync(IRemoteTopicSession remote) =>
+        await remote.PollAsync().WaitAsync(PollTimeout, time).ConfigureAwait(false);
 
     private void Deliver(TopicDelivery delivery)
     {
@@ -342,7 +337,7 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
         if (_session != session)
             return;
         _session = null;
-        Task.Run(session.Grain.CloseAsync).Ignore();
+        _ = Task.Run(session.CloseAsync);
         StartSending();
     }
 
@@ -366,11 +361,13 @@ internal sealed class RemoteTopicBus(Func<Task<ITopicGrain>> newSession, TimeSpa
         _subscriptions.Remove((subscription.Filter, subscription.Subscriber));
     }
 
-    private sealed class Session(ITopicGrain grain)
+    private sealed class Session(IRemoteTopicSession remote)
     {
-        public ITopicGrain Grain => grain;
+        public IRemoteTopicSession Remote => remote;
 
         public bool IsPolling { get; set; }
+
+        public async Task CloseAsync() => await remote.CloseAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private sealed record Subscription(long Id, TopicFilter Filter, ITopicSubscriber Subscriber)

@@ -231,7 +231,8 @@ internal sealed partial class PrimaryMap(
         if (own.Zone.Length == 0)
             return [];
         FrontInfo info = Describe();
-        string?[] nearest = Array.ConvertAll(ZoneReplicas.Choose(info, own.Zone), info.Silos.ElementAtOrDefault);
+        int[] chosen = ZoneReplicas.Choose(info.SiloOfShard, info.Replicas, own.Zone);
+        string?[] nearest = Array.ConvertAll(chosen, info.Silos.ElementAtOrDefault);
         foreach (int shard in own.Shards)
             nearest[shard] = null;
         return Array.ConvertAll(nearest, silo => silo is null || silo == membership.Local || _locations.IsMissed(silo) ? null : silo);

@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using Grid.Client;
-using Grid.Client.Hosting;
 using Grid.Client.Serialization;
 using Grid.Client.Stores;
 using Grid.Silo.Contracts;
@@ -22,7 +21,7 @@ internal sealed class SeparateSilo : IAsyncDisposable, IDisposable
     /// backing store or a procedure to the silo's own services.</exception>
     public SeparateSilo(IServiceProvider application, SeparateSiloSetup setup)
     {
-        if (setup.Application.Any(static one => one.ServiceType == typeof(IClusterClient) || one.ServiceType == typeof(SeparateClient)))
+        if (setup.Application.Any(static one => one.ServiceType == typeof(IClusterClient) || one.ServiceType == typeof(SeparateGrid)))
         {
             throw new InvalidOperationException(
                 "AddSeparateGridSilo() can't be combined with AddGrid(), AddSeparateGridClient(), UseOrleans() or UseOrleansClient(). " +

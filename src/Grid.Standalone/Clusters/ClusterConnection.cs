@@ -4,6 +4,7 @@ using Grid.Client;
 using Grid.Client.Compatibility;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Hosting;
 using Grid.Client.Security;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
@@ -91,8 +92,12 @@ internal sealed class ClusterConnection : IAsyncDisposable
     {
         bool hasGridSilos = Services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Values
             .Any(static silo => silo.Grains.ContainsKey(GrainType.Create(ShardDirectory.ShardType)));
-        if (hasGridSilos && SupportedSilos.FindProblem(await DescribeAsync(cancellation)) is { } problem)
+        ClusterInfo? info = hasGridSilos ? await DescribeAsync(cancellation) : null;
+        if (info is not null && SupportedSilos.FindProblem(info) is { } problem)
             throw new CommandException(ExitCode.Failed, problem);
+
+        // Unlike an application, the tool must work before the silos are upgraded, because it upgrades them.
+        Services.GetRequiredService<CarrierOptions>().UsesGrainCalls = info is null || SupportedSilos.NeedsGrainCalls(info);
     }
 
     private static IHost Build(ConnectPlan plan)

@@ -116,7 +116,7 @@ internal static class ApplicationSettings
                 warnings.Add($"{entry.Path} is not a Grid setting. Did you mean {GridSecurityOptions.Section}:{near}?");
         }
 
-        if (!GridClientExtensions.HasSecuritySettings(configuration.Root))
+        if (!SecuritySection.IsForGrid(configuration.Root))
             return security;
         reader.Read(GridSecurityOptions.Section, security);
         errors.AddRange(reader.Errors);

@@ -22,8 +22,11 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
     /// <summary>The lane whose shards the connection serves, or null to leave the choice of a thread to each side.</summary>
     public int? Lane { get; init; }
 
-    /// <summary>Checks the silo's handshake before any request is sent, and throws to refuse the silo. Null to accept any.</summary>
-    public Action<Handshake>? Verify { get; init; }
+    /// <summary>Checks the silo's handshake, even a rejection, and throws to refuse the silo. Null to accept any.</summary>
+    public Func<Handshake, Task>? Verify { get; init; }
+
+    /// <summary>Peeks at the first bytes of the response, and throws if they explain why no handshake follows. It can be null.</summary>
+    public Func<ConnectionContext, CancellationToken, Task>? Inspect { get; init; }
 
     /// <summary>The terminal step of a pipeline that is passed to <see cref="OpenAsync"/>.</summary>
     public static Task HandshakeAsync(ConnectionContext context) => context.Features.Get<ConnectionOpener>()!.RunAsync(context);
@@ -56,10 +59,13 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
     {
         Handshake request = new(Handshake.CurrentVersion, IsRejected: false, text);
         await context.Transport.Output.WriteAsync(request.ToBytes(), cancellation).ConfigureAwait(false);
+        if (Inspect is not null)
+            await Inspect(context, cancellation).ConfigureAwait(false);
         Handshake response = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
+        if (Verify is not null)
+            await Verify(response).ConfigureAwait(false);
         if (response.IsRejected)
             throw new IOException($"The silo at {context.RemoteEndPoint} rejected the connection: {response.Text}");
-        Verify?.Invoke(response);
         if (Lane is { } lane)
             await JoinLaneAsync(context, lane).ConfigureAwait(false);
         (context as SocketConnection)?.ReadInline();

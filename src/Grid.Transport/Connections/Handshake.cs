@@ -14,7 +14,7 @@ namespace Grid.Transport.Connections;
 /// <param name="Text">In a request, the intended silo. In a response, the reason for a rejection, or else the capabilities.</param>
 public readonly record struct Handshake(byte Version, bool IsRejected, string Text)
 {
-    /// <summary>The version of the frames. A peer with another version is rejected and uses Orleans calls instead.</summary>
+    /// <summary>The version of the frames. A peer with another version is rejected.</summary>
     public const byte CurrentVersion = 4;
 
     /// <summary>The frames that a silo lists in its response to a client. Only version 0.8.0 checks them.</summary>
@@ -23,7 +23,10 @@ public readonly record struct Handshake(byte Version, bool IsRejected, string Te
     /// <summary>The frames that a silo lists in its response to another silo. Only version 0.8.0 checks them.</summary>
     public const string SiloCapabilities = "duplex lanes parts";
 
-    /// <summary>The text of a client that cannot choose the silo, because it connects through a load balancer.</summary>
+    /// <summary>The word with which a silo offers <see cref="Frames.FrameKind.Control"/> to a client.</summary>
+    public const string ControlCapability = "control";
+
+    /// <summary>The first word of a client that does not know which silo has the address. Its cluster ID can follow.</summary>
     public const string AnySilo = "*";
 
     /// <summary>Precedes the silo's name among the capabilities.</summary>
@@ -67,6 +70,9 @@ public readonly record struct Handshake(byte Version, bool IsRejected, string Te
         input.AdvanceTo(text.End);
         return handshake;
     }
+
+    /// <summary>Returns whether the text has a word.</summary>
+    public bool Has(string word) => Text.Split(' ').Contains(word);
 
     /// <summary>Returns the silo that a response names, or null.</summary>
     public string? FindSilo() =>

@@ -60,6 +60,9 @@ public enum FrameKind : byte
 
     /// <summary>A request with a part of a large batch, if the handshake offered parts. The last one gets the batch's reply.</summary>
     BatchPart = 18,
+
+    /// <summary>A client's request for something other than data, such as routes or settings, if the handshake offered it.</summary>
+    Control = 19,
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
@@ -123,7 +126,7 @@ public readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> payl
         int length = BinaryPrimitives.ReadInt32LittleEndian(source);
         kind = (FrameKind)source[4];
         id = BinaryPrimitives.ReadInt32LittleEndian(source[5..]);
-        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.BatchPart)
+        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Control)
             ThrowInvalid(kind, length, maxPayloadBytes);
         return length;
     }

@@ -131,7 +131,7 @@ internal static class DoctorCommand
             if (IsRemote(settings, gateways))
                 ConfigurationChecks.CheckReplicas(silos, NameOf, findings);
         }
-        catch (CommandException refused) when (refused.InnerException is { } cause && ClientLogin.RefusalIn(cause) is not null)
+        catch (CommandException refused) when (refused.InnerException is { } cause && ClientMiddleware.RefusalIn(cause) is not null)
         {
             findings.Add(isExpected ? Severity.Error : Severity.Warning, "cluster.unreachable",
                 $"The cluster was not checked: {refused.Message}",

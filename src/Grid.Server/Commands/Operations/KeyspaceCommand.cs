@@ -173,7 +173,8 @@ internal static class KeyspaceCommand
             $"{KeyspaceText.Describe(answer.Settings)}.");
     }
 
-    internal static KeyspaceSettingsCalls CallsOf(ClusterConnection cluster) => new(cluster.Services, own: null, cluster.Plan.Timeout);
+    internal static KeyspaceSettingsCalls CallsOf(ClusterConnection cluster) =>
+        new(new GrainControlCalls(cluster.Services, watch: null), cluster.Plan.Timeout);
 
     internal static Argument<string> Name() => new("KEYSPACE") { Description = "The keyspace name." };
 

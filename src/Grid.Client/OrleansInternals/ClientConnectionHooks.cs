@@ -31,6 +31,11 @@ internal static class ClientConnectionHooks
         services.GetServices<IConfigureOptions<ClientConnectionOptions>>().Any(static step => step is not FirstStep)
         || services.GetServices<IPostConfigureOptions<ClientConnectionOptions>>().Any();
 
+    /// <summary>Returns whether the client's transport is not TCP, as with the in-memory transport of a test cluster.</summary>
+    public static bool HasApplicationTransport(IServiceProvider services) => services is IKeyedServiceProvider
+        && services.GetKeyedServices<IConnectionFactory>(KeyedService.AnyKey)
+            .Any(static factory => factory.GetType().Assembly != typeof(ClientConnectionOptions).Assembly);
+
     private sealed class FirstStep(Action<IConnectionBuilder> connect) : IConfigureOptions<ClientConnectionOptions>
     {
         public void Configure(ClientConnectionOptions options) => options.ConfigureConnection(connect);

@@ -1,3 +1,4 @@
+using Grid.Client.Routes;
 using Orleans.Concurrency;
 
 namespace Grid.Client.Contracts;
@@ -69,7 +70,7 @@ public sealed record FrontInfo(
 
 /// <summary>A silo's zone, and the shards of which it has a replica that can answer reads.</summary>
 [GenerateSerializer, Immutable, Alias("Grid.SiloReplicas")]
-internal sealed record SiloReplicas([property: Id(0)] string Zone, [property: Id(1)] int[] Shards)
+internal sealed record SiloReplicas([property: Id(0)] string Zone, [property: Id(1)] int[] Shards) : ISiloReplicas
 {
     public bool Equals(SiloReplicas? other) => other is not null && Zone == other.Zone && Shards.AsSpan().SequenceEqual(other.Shards);
 

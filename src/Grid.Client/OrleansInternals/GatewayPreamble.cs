@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Grid.Client.Connections;
 using Orleans.Serialization;
 
 namespace Grid.Client.OrleansInternals;
@@ -8,22 +9,16 @@ namespace Grid.Client.OrleansInternals;
 [Alias("Grid.GatewayGreeting")]
 internal sealed class GatewayPreamble
 {
-    private const string SiloPortMark = "this is a silo port, and ";
-
     /// <summary>The sender's cluster id.</summary>
     [Id(3)]
     public string? ClusterId { get; set; }
 
-    /// <summary>Returns the clause with which a silo port refuses a client, in place of its cluster id.</summary>
-    public static string DescribeSiloPort(int gatewayPort) =>
-        SiloPortMark + (gatewayPort == 0 ? "this silo has no gateway port" : $"clients must use this silo's gateway port, {gatewayPort}");
-
-    /// <summary>Returns the result of <see cref="DescribeSiloPort"/> that Orleans quotes in a connection failure, or null.</summary>
+    /// <summary>Returns the result of <see cref="Refusals.DescribeSiloPort"/> that Orleans quotes in a connection failure, or null.</summary>
     public static string? FindSiloPortRefusal(Exception? failure) => failure switch
     {
         null => null,
         AggregateException many => many.InnerExceptions.Select(FindSiloPortRefusal).FirstOrDefault(static found => found is not null),
-        _ => Array.Find(failure.Message.Split('"'), static part => part.StartsWith(SiloPortMark, StringComparison.Ordinal))
+        _ => Array.Find(failure.Message.Split('"'), Refusals.IsSiloPort)
             ?? FindSiloPortRefusal(failure.InnerException),
     };
 

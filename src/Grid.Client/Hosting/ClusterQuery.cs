@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Grid.Client.Connections;
 using Grid.Client.OrleansInternals;
 using Grid.Client.Security;
 using Microsoft.AspNetCore.Connections;
@@ -50,17 +51,10 @@ internal sealed class ClusterQuery(IServiceProvider client)
     /// <param name="cancellation">Cancels the probe.</param>
     public async Task<GridException?> ExplainAsync(Exception failure, CancellationToken cancellation)
     {
-        if (ClientLogin.RefusalIn(failure) is { } refused)
+        if (ClientMiddleware.RefusalIn(failure) is { } refused)
             return refused;
         if (GatewayPreamble.FindSiloPortRefusal(failure) is { } wrongPort)
-        {
-            return new GridUnavailableException(
-                $"A silo refused the connection: {wrongPort}. A connection string for both silos and clients has the form " +
-                "'silos=host:11111;gateways=host:30000'.",
-                failure)
-            { IsPermanent = true };
-        }
-
+            return Refusals.SiloPort(wrongPort, failure);
         if (LacksCause(failure))
             return null;
         if (!HungUp(failure))
@@ -85,19 +79,7 @@ internal sealed class ClusterQuery(IServiceProvider client)
         {
             if (await AskAsync(gateway, ours, cancellation).ConfigureAwait(false) is not { } theirs || theirs == ours)
                 continue;
-            if (theirs == Encrypted)
-            {
-                return new GridUnavailableException(
-                    $"The silo at {gateway} accepts only encrypted connections. Configure a client certificate with " +
-                    $"{GridSecurityOptions.Section}:{nameof(GridSecurityOptions.Certificate)} and {nameof(GridSecurityOptions.Authority)}.",
-                    failure)
-                { IsPermanent = true };
-            }
-
-            return new GridException(
-                $"The silo at {gateway} belongs to cluster '{theirs}', but this client expects cluster '{ours}'. Set the client's cluster id to '{theirs}' " +
-                $"(in its connection string: ;cluster={theirs}), or connect to a silo of cluster '{ours}'.",
-                failure);
+            return theirs == Encrypted ? Refusals.RequiresTls(gateway, failure) : Refusals.OtherCluster(gateway, theirs, ours, failure);
         }
 
         return null;

@@ -17,12 +17,3 @@ internal interface IKeyspaceSettingsGrain : IGrainWithIntegerKey
     [Alias("SetKeyspaceSettings")]
     Task<KeyspaceAnswer> SetKeyspaceSettingsAsync(string keyspace, KeyspaceSettings? settings);
 }
-
-/// <summary>The result of a change to keyspace settings.</summary>
-/// <param name="Settings">The settings now in effect.</param>
-/// <param name="Problem">The reason for rejection, or null if the change was applied or was not needed.</param>
-/// <param name="IsConflict">Whether the change was rejected because of a concurrent change.</param>
-/// <param name="Silent">The silos that did not confirm the change. They poll within seconds, unless their version uses only
-/// configuration.</param>
-[GenerateSerializer, Immutable, Alias("Grid.KeyspaceAnswer")]
-internal sealed record KeyspaceAnswer([property: Id(0)] KeyspaceSettings Settings, [property: Id(1)] string? Problem, [property: Id(2)] bool IsConflict, [property: Id(3)] string[] Silent);

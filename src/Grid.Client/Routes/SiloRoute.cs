@@ -7,7 +7,7 @@ namespace Grid.Client.Routes;
 /// <summary>The route to one silo: the direct connection of a shard's lane if that is open, and Orleans calls otherwise.</summary>
 /// <remarks>
 /// <para>
-/// Orleans calls are needed by a plain Orleans client, with custom client middleware, and while the connection is being opened.
+/// A silo needs Orleans calls while its connection is being opened. An Orleans client that has this route uses nothing else.
 /// </para>
 /// <para>Thread-safe. A route that has failed stays broken, and its owner creates another one when the silo responds again.</para>
 /// </remarks>
@@ -17,7 +17,7 @@ namespace Grid.Client.Routes;
 /// <param name="reads">The Orleans calls that carry direct reads, or null to send none.</param>
 internal sealed class SiloRoute(
     Lanes lanes, Func<int, RequestConnection?> findConnection, BundleChannel? bundles, BundleChannel? reads = null)
-    : IRequestChannel
+    : ISiloRoute
 {
     private readonly RequestConnection?[] _connections = new RequestConnection?[lanes.Count];
     private bool _isUsed;
