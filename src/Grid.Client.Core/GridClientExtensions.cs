@@ -74,7 +74,7 @@ public static class GridClientExtensions
             options.Configure(configure);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<GridClientOptions>, GridClientOptionsValidator>());
         services.TryAddSingleton<IGrid>(static provider => Make(provider));
-        if (!services.Any(static service => service.ServiceType == typeof(ClusterSecurity)))
+        if (ClientStart.AddTo(services, new StartedClient(Key: null, MayUseOrleans: true)))
         {
             services.AddOptions<GridSecurityOptions>().Configure<IServiceProvider>(
                 static (security, provider) => SecuritySection.Read(provider.GetService<IConfiguration>(), security));
@@ -82,7 +82,6 @@ public static class GridClientExtensions
                 GridFactory.CreateSecurity(provider.GetRequiredService<IOptions<GridSecurityOptions>>().Value, provider));
         }
 
-        ClientStart.AddTo(services, new StartedClient(Key: null, MayUseOrleans: true));
         OrleansPackage.Integration?.AddTo(services);
         return services;
     }

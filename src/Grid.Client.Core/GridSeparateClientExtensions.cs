@@ -42,7 +42,6 @@ public static class GridSeparateClientExtensions
         services.TryAddSingleton(new SeparateGrid());
         services.Replace(ServiceDescriptor.Singleton<IGrid>(Create));
         ClientStart.AddTo(services, new StartedClient(Key: null, MayUseOrleans: false));
-        OrleansPackage.Integration?.AddSerializerTo(services);
         return services;
     }
 
@@ -61,7 +60,7 @@ public static class GridSeparateClientExtensions
 
         // The Orleans section, which can name a connection string, describes the application's cluster.
         string? text = options.ConnectionString ?? configuration?.GetConnectionString(ConnectionText.Name);
-        ClusterTarget target = ClusterTarget.Of(ConnectionText.Read(text, configuration: null), services);
+        ClusterTarget target = ClusterTarget.Of(ConnectionText.ParseForClient(text, $"ConnectionStrings:{ConnectionText.Name}"), services);
         return GridFactory.CreateDirect(options, target, GridFactory.CreateSecurity(security, services), services);
     }
 }

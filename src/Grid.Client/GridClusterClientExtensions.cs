@@ -34,9 +34,7 @@ public static class GridClusterClientExtensions
 
     private static GridClient Create(IServiceProvider services)
     {
-        GridClientOptions options = services.GetRequiredService<IOptions<GridClientOptions>>().Value;
-        if (new GridClientOptionsValidator().Validate(Options.DefaultName, options) is { Failed: true } invalid)
-            throw new OptionsValidationException(Options.DefaultName, typeof(GridClientOptions), invalid.Failures);
+        GridClientOptionsValidator.ThrowIfInvalid(services.GetRequiredService<IOptions<GridClientOptions>>().Value);
         GridClient grid = GridClientExtensions.Make(services);
         services.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(() => grid.DisposeAsync().AsTask().Ignore());
         return grid;

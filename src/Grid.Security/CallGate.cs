@@ -57,6 +57,22 @@ internal sealed class CallGate(
         return call.Request.GetInterfaceType() == contract ? user : throw Denied(user, $"call {call.InterfaceName} of {call.TargetId.Type}");
     }
 
+    /// <summary>Returns the user of a direct connection, or null if the cluster has no users.</summary>
+    /// <param name="caller">The client, or null if it has not logged in.</param>
+    /// <exception cref="GridAccessDeniedException">The client has not logged in, or its user was removed.</exception>
+    public KnownUser? Identify(Caller? caller) => callers.Users is { HasUsers: true } users
+        ? (caller is null ? null : users.Find(caller.User)) ?? throw new GridAccessDeniedException(NotLoggedIn)
+        : null;
+
+    /// <summary>Authorizes and audits a control call, as <see cref="CheckAsync"/> does for the grain call that it stands for.</summary>
+    /// <exception cref="GridAccessDeniedException">The call is not allowed.</exception>
+    public void Check(Caller? caller, in ClientCall call)
+    {
+        if (Identify(caller) is { } user)
+            Authorize(user, call, isKnown: true);
+        AuditIfDestructive(call, caller?.User ?? "", caller?.Address);
+    }
+
     /// <summary>Authorizes a batch, and marks the operations that the user has no permission for.</summary>
     /// <param name="caller">The client, or null if it has not logged in.</param>
     /// <param name="from">The client's address.</param>
@@ -91,9 +107,15 @@ internal sealed class CallGate(
 
     private Task InvokeAsync(IIncomingGrainCallContext call, Type contract, Caller? caller)
     {
-        if (call.Request.GetInterfaceType() == contract && DestructiveCalls.Describe(call) is { } what)
-            audit.Destroys(caller?.User ?? (IsOfClient(call) ? "" : IAuditLog.SiloUser), caller?.Address, what);
+        if (call.Request.GetInterfaceType() == contract)
+            AuditIfDestructive(new ClientCall(call), caller?.User ?? (IsOfClient(call) ? "" : IAuditLog.SiloUser), caller?.Address);
         return contract == typeof(IKeyspaceGrain) ? limits.KeyspaceAsync(call) : call.Invoke();
+    }
+
+    private void AuditIfDestructive(in ClientCall call, string user, EndPoint? from)
+    {
+        if (DestructiveCalls.Describe(call) is { } what)
+            audit.Destroys(user, from, what);
     }
 
     /// <summary>Marks the operations that the user has no permission for, and audits the destructive ones among the others.</summary>
@@ -105,11 +127,21 @@ internal sealed class CallGate(
             batches.Record(user.Name, from, batch);
     }
 
-    private async Task CheckRightAsync(IIncomingGrainCallContext call, Type contract)
+    private async Task CheckRightAsync(IIncomingGrainCallContext context, Type contract)
     {
-        bool isKnown = call.Request.GetInterfaceType() == contract;
-        bool isNextPiece = isKnown && MethodPermissions.IsNextPiece(call);
-        (Caller caller, KnownUser user) = await FindAsync(call, isNextPiece);
+        ClientCall call = new(context);
+        bool isKnown = call.Contract == contract;
+        (Caller caller, KnownUser user) = await FindAsync(context, isKnown && MethodPermissions.IsNextPiece(call));
+        Authorize(user, call, isKnown);
+        await InvokeAsync(context, contract, caller);
+    }
+
+    /// <summary>The check that grain calls and control frames share.</summary>
+    /// <param name="user">The caller's user.</param>
+    /// <param name="call">The call.</param>
+    /// <param name="isKnown">Whether the call uses the interface that its grain offers to clients.</param>
+    private void Authorize(KnownUser user, in ClientCall call, bool isKnown)
+    {
         string? keyspace = isKnown ? MethodPermissions.KeyspaceOf(call) : null;
         GridPermissions has = keyspace is null ? user.Everywhere : user.EffectiveOn(Encoding.UTF8.GetBytes(keyspace));
 
@@ -125,9 +157,8 @@ internal sealed class CallGate(
 
         if (needed is GridPermissions.Administer)
             audit.Administers(user.Name, TextOf(call));
-        else if (needed is GridPermissions.Export && !isNextPiece)
+        else if (needed is GridPermissions.Export && !MethodPermissions.IsNextPiece(call))
             audit.Exports(user.Name, TextOf(call));
-        await InvokeAsync(call, contract, caller);
     }
 
     /// <summary>
@@ -176,9 +207,9 @@ internal sealed class CallGate(
     }
 
     /// <summary>Formats a call with its loggable arguments: numbers, silo names, and users with their grants.</summary>
-    private static string TextOf(IIncomingGrainCallContext call)
+    private static string TextOf(ClientCall call)
     {
-        IEnumerable<object?> arguments = Enumerable.Range(0, call.Request.GetArgumentCount()).Select(call.Request.GetArgument);
+        IEnumerable<object?> arguments = Enumerable.Range(0, call.ArgumentCount).Select(call.GetArgument);
         return $"{call.MethodName}({string.Join(", ", arguments.Select(TextOf))})";
     }
 

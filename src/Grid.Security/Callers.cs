@@ -5,6 +5,13 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Security;
 
+/// <summary>A feature of a connection whose client can be asked to stop sending.</summary>
+internal interface IDrainableConnection
+{
+    /// <summary>Asks the client to send new requests elsewhere.</summary>
+    void Leave();
+}
+
 /// <summary>Tracks the cluster's users as known to this silo, and the user of each gateway connection.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class Callers
@@ -39,6 +46,9 @@ internal sealed class Callers
             over = [.. _connections.Keys.Where(connection => !IsStillWelcome(connection))];
         }
 
+        // Requests that are in flight when a connection is aborted have an unknown outcome.
+        foreach (ConnectionContext connection in over)
+            connection.Features.Get<IDrainableConnection>()?.Leave();
         _known.TrySetResult();
         if (over.Length > 0)
             _ = EndAsync(over);

@@ -13,7 +13,7 @@ internal readonly record struct ClientAccount(IdSpan Client, bool IsForPolls = f
 /// before they have any effect, and the client retries them.
 /// </summary>
 /// <remarks>
-/// Thread-safe. Limits apply per connection; the client library opens one for Orleans calls, and direct ones. Without limits, a call
+/// Thread-safe. Limits apply per connection; a client opens one for each lane, or uses that of its Orleans client. Without limits, a call
 /// costs one read of the settings.
 /// </remarks>
 internal sealed class ClientLimits(IClientSettings settings, Callers callers, AuditLog audit)

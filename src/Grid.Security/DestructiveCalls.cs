@@ -9,7 +9,7 @@ namespace Grid.Security;
 internal static class DestructiveCalls
 {
     /// <summary>Returns null for any other call. Users with the view permission can read the text, so it has no grants.</summary>
-    public static string? Describe(IIncomingGrainCallContext call)
+    public static string? Describe(ClientCall call)
     {
         return call.MethodName switch
         {
@@ -41,7 +41,7 @@ internal static class DestructiveCalls
             _ => null,
         };
 
-        object? Argument(int index) => call.Request.GetArgument(index);
+        object? Argument(int index) => call.GetArgument(index);
     }
 
     private static string DescribeAnnounced(object? kind) => kind switch

@@ -23,6 +23,7 @@ internal sealed class GatewayLogin(
     AuditLog audit,
     OrleansCheck orleans,
     ILocalSiloDetails local,
+    IClusterIdentitySource cluster,
     Serializer<ClientPreamble> handshakes)
 {
     private static readonly TimeSpan LoginTime = TimeSpan.FromSeconds(10);
@@ -75,6 +76,13 @@ internal sealed class GatewayLogin(
     /// <returns>False if the login was rejected.</returns>
     private async Task<bool> LogInAsync(ConnectionContext context, CancellationToken cancellation)
     {
+        if (await LoginFrame.TryReadIntroductionAsync(context.Transport.Input, cancellation).ConfigureAwait(false) is var (silo, expected))
+        {
+            LoginAnswer answer = IsThisSilo(silo, expected) ? LoginAnswer.Welcome : LoginAnswer.Refused;
+            if (!await AnswerAsync(context, answer, "").ConfigureAwait(false))
+                return false;
+        }
+
         (string name, string password) = await LoginFrame.ReadLoginAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         if (!callers.Users.HasUsers)
             return await AnswerAsync(context, LoginAnswer.Welcome, "").ConfigureAwait(false);
@@ -84,6 +92,13 @@ internal sealed class GatewayLogin(
         return verdict.Login is { } login
             ? await WelcomeAsync(context, login).ConfigureAwait(false)
             : await AnswerAsync(context, verdict.Answer, verdict.Reason).ConfigureAwait(false);
+    }
+
+    /// <summary>A client that has learned an address sends its credentials only if it leads to the silo that it expects.</summary>
+    private bool IsThisSilo(string silo, ClusterIdentity expected)
+    {
+        ClusterIdentity own = cluster.GetIdentity();
+        return silo == local.SiloAddress.ToParsableString() && own.ClusterId == expected.ClusterId && !own.ConflictsWith(expected);
     }
 
     /// <summary>Accepts a login unless the user has reached the connection limit.</summary>

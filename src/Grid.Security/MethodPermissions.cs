@@ -9,25 +9,25 @@ namespace Grid.Security;
 internal static class MethodPermissions
 {
     /// <summary>Returns whether a call continues an export or backup whose start is already in the audit log.</summary>
-    public static bool IsNextPiece(IIncomingGrainCallContext call) => call.MethodName is nameof(IExportGrain.NextAsync)
+    public static bool IsNextPiece(ClientCall call) => call.MethodName is nameof(IExportGrain.NextAsync)
         or nameof(ICopyReaderGrain.KeepAliveAsync) or nameof(ICopyReaderGrain.AbandonAsync) or nameof(IGridOperatorGrain.GetMarksAsync)
         or nameof(IBackupLogGrain.FindCutAsync)
         || (IsRegionRead(call) && call.MethodName is not (nameof(IRegionGrain.StreamShardsAsync) or nameof(IRegionReaderGrain.OpenSnapshotAsync)));
 
     /// <summary>Returns the keyspace on which a call requires its permissions, or null if it requires them on the cluster.</summary>
-    public static string? KeyspaceOf(IIncomingGrainCallContext call) => call.MethodName switch
+    public static string? KeyspaceOf(ClientCall call) => call.MethodName switch
     {
-        _ when call.Request.GetInterfaceType() == typeof(IKeyspaceGrain) => call.TargetId.Key.ToString(),
+        _ when call.Contract == typeof(IKeyspaceGrain) => call.TargetId.Key.ToString(),
         nameof(IIndexGrain.GetIndexesAsync) or nameof(IKeyspaceSettingsGrain.GetKeyspaceSettingsAsync) =>
-            call.Request.GetArgument(0) as string,
+            call.GetArgument(0) as string,
         _ => null,
     };
 
     /// <summary>Returns the permissions that a call requires, or null if clients may not make the call.</summary>
-    public static GridPermissions? Of(IIncomingGrainCallContext call) => call.MethodName switch
+    public static GridPermissions? Of(ClientCall call) => call.MethodName switch
     {
         nameof(IKeyspaceGrain.GetAsync) or nameof(IKeyspaceGrain.GetManyAsync) => GridPermissions.Read,
-        nameof(IKeyspaceGrain.SetAsync) => call.Request.GetArgument(0) is SetRequest { ReturnExisting: true } ? GridPermissions.Read | GridPermissions.Write : GridPermissions.Write,
+        nameof(IKeyspaceGrain.SetAsync) => call.GetArgument(0) is SetRequest { ReturnExisting: true } ? GridPermissions.Read | GridPermissions.Write : GridPermissions.Write,
         nameof(IKeyspaceGrain.ExpireAsync) or nameof(IKeyspaceGrain.IncrementAsync) => GridPermissions.Write,
         nameof(IKeyspaceGrain.DeleteAsync) or nameof(IKeyspaceGrain.ClearAsync) => GridPermissions.Delete,
         nameof(IKeyspaceGrain.GetStatisticsAsync) => GridPermissions.View,
@@ -35,7 +35,7 @@ internal static class MethodPermissions
         nameof(IGridOperatorGrain.GetStatusAsync) or nameof(IGridOperatorGrain.GetEventsAsync) or nameof(IGridOperatorGrain.GetSamplesAsync) or nameof(IGridOperatorGrain.GetKeyspacesAsync)
             or nameof(IGridOperatorGrain.ExamineAsync) or nameof(IGridOperatorGrain.DigestAsync) or nameof(IGridOperatorGrain.PlanLossAsync) => GridPermissions.View,
         nameof(IGridOperatorGrain.GetTransactionsAsync) => GridPermissions.View,
-        nameof(IGridOperatorGrain.MoveRecordsAsync) when call.Request.GetArgument(0) is false => GridPermissions.View,
+        nameof(IGridOperatorGrain.MoveRecordsAsync) when call.GetArgument(0) is false => GridPermissions.View,
         nameof(IGridOperatorGrain.DropReplicaAsync) or nameof(IGridOperatorGrain.SetDrainingAsync) or nameof(IGridOperatorGrain.MoveShardAsync) or nameof(IGridOperatorGrain.ReleaseShardAsync)
             or nameof(IGridOperatorGrain.AcceptLossAsync) or nameof(IGridOperatorGrain.MoveRecordsAsync) => GridPermissions.Administer,
 
@@ -50,10 +50,10 @@ internal static class MethodPermissions
         nameof(IBulkWriteGrain.AnnounceBulkWriteAsync) => GridPermissions.None,
         _ when IsRegionRead(call) => GridPermissions.Export,
         nameof(IRegionGrain.FreezeAsync) or nameof(IRegionGrain.ThawAsync) or nameof(IRegionGrain.FenceAsync) => GridPermissions.Administer,
-        _ when call.Request.GetInterfaceType() == typeof(IRestoreGrain) =>
+        _ when call.Contract == typeof(IRestoreGrain) =>
             GridPermissions.Administer | GridPermissions.Write | GridPermissions.Delete,
         nameof(IInitialRestoreGrain.GetInitialRestoreAsync) => GridPermissions.View,
-        _ when call.Request.GetInterfaceType() == typeof(IInitialRestoreGrain) => GridPermissions.Administer,
+        _ when call.Contract == typeof(IInitialRestoreGrain) => GridPermissions.Administer,
         nameof(IFollowGrain.GetLinksAsync) => GridPermissions.View,
         nameof(IFollowGrain.FollowAsync) or nameof(IFollowGrain.VerifyLinkAsync) or nameof(IFollowGrain.PromoteLinkAsync)
             or nameof(IFollowGrain.StopLinkAsync) => GridPermissions.Administer,
@@ -65,7 +65,7 @@ internal static class MethodPermissions
         _ => null,
     };
 
-    private static bool IsRegionRead(IIncomingGrainCallContext call) => call.Request.GetInterfaceType() == typeof(IRegionReaderGrain)
+    private static bool IsRegionRead(ClientCall call) => call.Contract == typeof(IRegionReaderGrain)
         || call.MethodName is nameof(IRegionGrain.DescribeRegionAsync) or nameof(IRegionGrain.TakeCutAsync)
             or nameof(IRegionGrain.StreamShardsAsync) or nameof(IRegionGrain.NextDeliveryAsync);
 }

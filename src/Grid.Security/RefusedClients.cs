@@ -68,7 +68,8 @@ internal sealed partial class RefusedClients(IOptions<ClusterOptions> cluster, I
         }
     }
 
-    private void Announce(EndPoint? client)
+    /// <summary>Logs a client of another cluster. Rate limited.</summary>
+    public void Announce(EndPoint? client)
     {
         long reported = Volatile.Read(ref _reported), now = Stopwatch.GetTimestamp();
         if ((reported == 0 || Stopwatch.GetElapsedTime(reported, now) > RejectionLogPeriod) && Interlocked.CompareExchange(ref _reported, now, reported) == reported)

@@ -1,50 +1,70 @@
 using System.Diagnostics;
+using Grid.Client.Connections;
 using Grid.Client.Keyspaces;
-using Grid.Client.Routes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 
 namespace Grid.Client.Hosting;
 
+/// <summary>A registered client.</summary>
+/// <param name="Key">The key of its service, or null.</param>
+/// <param name="MayUseOrleans">Whether it belongs to the application's Orleans client or silo if there is one.</param>
+internal sealed record StartedClient(string? Key, bool MayUseOrleans);
+
 /// <summary>
-/// Waits for the cluster to be ready before the application's services start, because they may use the grid. Applies only when Grid owns
-/// the Orleans client.
+/// Waits for the clusters to be ready before the application's services start, because they may use them. A client that belongs to the
+/// application's Orleans client or silo starts with that instead.
 /// </summary>
 internal sealed class ClientStart(IServiceProvider host) : IHostedLifecycleService
 {
-    /// <summary>Returns whether the application has configured neither an Orleans client nor a silo.</summary>
-    public static bool NeedsOwnClient(IServiceProvider services) => services.GetService<IGridTransport>() is null && services.GetService<IGrainFactory>() is null;
+    private static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(100);
 
-    /// <exception cref="GridException">No silo responded in time, or the silo belongs to another cluster.</exception>
-    public async Task StartingAsync(CancellationToken cancellationToken)
+    /// <summary>Registers a client, and returns whether it is new.</summary>
+    public static bool AddTo(IServiceCollection services, StartedClient client)
     {
-        IServiceProvider services = host.GetService<SeparateClient>()?.Services ?? host;
-        if (BuildTools.IsHost || !NeedsOwnClient(services))
-            return;
-        OwnClient client = services.GetRequiredService<OwnClient>();
-        GridClientOptions options = services.GetRequiredService<IOptions<GridClientOptions>>().Value;
-        if (options.Optional)
+        if (services.Any(service => service.ServiceType == typeof(StartedClient) && client.Equals(service.ImplementationInstance)))
+            return false;
+        services.AddSingleton(client).AddHostedService<ClientStart>();
+        return true;
+    }
+
+    /// <summary>Connects a client that has its own connections. Does nothing for any other, such as a test's substitute.</summary>
+    /// <param name="grid">The client.</param>
+    /// <param name="waitsForShards">Whether to wait until every shard responds, and not only for the first silo.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <exception cref="GridException">No silo responded in time, or the silos refuse the client.</exception>
+    public static async Task ConnectAsync(IGrid grid, bool waitsForShards, CancellationToken cancellation)
+    {
+        if (grid.GetKeyspace(GridClientExtensions.ReadyKeyspace) is not Keyspace { Calls.Dispatcher: var dispatcher }
+            || dispatcher.Cluster.Source is not DirectTransport transport)
         {
-            await StartOptionalAsync(client, options, cancellationToken).ConfigureAwait(false);
             return;
         }
 
-        TimeSpan timeout = options.ConnectTimeout;
+        GridClientOptions options = dispatcher.Options;
+        TimeSpan timeout = options.Optional && options.Timeout < options.ConnectTimeout ? options.Timeout : options.ConnectTimeout;
         long began = Stopwatch.GetTimestamp();
-        Task connected = client.ConnectAsync();
         try
         {
-            await connected.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+            // An optional client waits only for a cluster that responds, so that the first requests find it.
+            await (options.Optional ? transport.ConnectOnceAsync(timeout, cancellation) : transport.ConnectAsync(timeout, cancellation))
+                .ConfigureAwait(false);
+            TimeSpan rest = timeout - Stopwatch.GetElapsedTime(began);
+            if (waitsForShards)
+                await grid.WaitUntilReadyAsync(rest > ShortestWait ? rest : ShortestWait, cancellation).ConfigureAwait(false);
         }
-        catch (TimeoutException) when (!connected.IsCompleted)
+        catch (GridUnavailableException missing) when (options.Optional && !missing.IsPermanent)
         {
-            throw client.Missing(timeout);
+            dispatcher.Outages.MarkDown(shard: null, missing.Message);
         }
-
-        TimeSpan rest = timeout - Stopwatch.GetElapsedTime(began);
-        await host.GetRequiredService<IGrid>().WaitUntilReadyAsync(rest > ShortestWait ? rest : ShortestWait, cancellationToken).ConfigureAwait(false);
     }
+
+    /// <inheritdoc cref="ConnectAsync"/>
+    public Task StartingAsync(CancellationToken cancellationToken) => BuildTools.IsHost
+        ? Task.CompletedTask
+        : Task.WhenAll(host.GetServices<StartedClient>().Where(HasOwnStart).DistinctBy(static client => client.Key).Select(client =>
+            ConnectAsync(Resolve(client), waitsForShards: true, cancellationToken)));
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -56,37 +76,10 @@ internal sealed class ClientStart(IServiceProvider host) : IHostedLifecycleServi
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    private static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(100);
+    private bool HasOwnStart(StartedClient client) => !client.MayUseOrleans
+        || OrleansPackage.Integration?.HasOrleans(host) is not true
+        || host.GetRequiredService<IOptions<GridClientOptions>>().Value.IgnoresOrleans;
 
-    /// <summary>Waits for a cluster that responds, so that the first requests find it. Only an error in the configuration is thrown.</summary>
-    private async Task StartOptionalAsync(OwnClient client, GridClientOptions options, CancellationToken cancellation)
-    {
-        IGrid grid = host.GetRequiredService<IGrid>();
-        TimeSpan timeout = options.Timeout < options.ConnectTimeout ? options.Timeout : options.ConnectTimeout;
-        long began = Stopwatch.GetTimestamp();
-        Task connected = client.ConnectAsync();
-        Task attempt = Task.WhenAny(connected, client.FirstFailure);
-        await attempt.WaitAsync(timeout, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        cancellation.ThrowIfCancellationRequested();
-        client.RetryRefusals();
-        if (!connected.IsCompleted)
-        {
-            MarkDown(client.Missing(waited: null));
-            return;
-        }
-
-        await connected.ConfigureAwait(false);
-        try
-        {
-            TimeSpan rest = timeout - Stopwatch.GetElapsedTime(began);
-            await grid.WaitUntilReadyAsync(rest > ShortestWait ? rest : ShortestWait, cancellation).ConfigureAwait(false);
-        }
-        catch (GridUnavailableException missing)
-        {
-            MarkDown(missing);
-        }
-
-        void MarkDown(GridException cause) =>
-            Keyspace.OutagesOf(grid.GetKeyspace(GridClientExtensions.ReadyKeyspace))?.MarkDown(shard: null, cause.Message);
-    }
+    private IGrid Resolve(StartedClient client) =>
+        client.Key is null ? host.GetRequiredService<IGrid>() : host.GetRequiredKeyedService<IGrid>(client.Key);
 }

@@ -91,11 +91,17 @@ internal sealed record ConnectionText
     /// <exception cref="OptionsValidationException">The connection string is invalid.</exception>
     public static ConnectionText Read(string? text, IConfiguration? configuration)
     {
-        string connection = configuration is null ? Name : NameIn(configuration);
-        ConnectionText target = Parse(text ?? configuration?.GetConnectionString(connection), forSilo: false, out string? problem);
-        string name = text is null
-            ? $"ConnectionStrings:{connection}"
-            : $"{nameof(GridClientOptions)}.{nameof(GridClientOptions.ConnectionString)}";
+        string name = configuration is null ? Name : NameIn(configuration);
+        return text is null
+            ? ParseForClient(configuration?.GetConnectionString(name), $"ConnectionStrings:{name}")
+            : ParseForClient(text, $"{nameof(GridClientOptions)}.{nameof(GridClientOptions.ConnectionString)}");
+    }
+
+    /// <summary>Parses a client's connection string. An error calls it <paramref name="name"/>.</summary>
+    /// <exception cref="OptionsValidationException">The connection string is invalid.</exception>
+    public static ConnectionText ParseForClient(string? text, string name)
+    {
+        ConnectionText target = Parse(text, forSilo: false, out string? problem);
         return problem is null
             ? target
             : throw new OptionsValidationException(nameof(GridClientOptions), typeof(GridClientOptions), [$"{name} {problem}."]);

@@ -7,6 +7,14 @@ internal sealed class GridClientOptionsValidator : IValidateOptions<GridClientOp
 {
     private const long MiB = 1024 * 1024;
 
+    /// <summary>Validates the options of a client that no host starts.</summary>
+    /// <exception cref="OptionsValidationException">An option is invalid.</exception>
+    public static void ThrowIfInvalid(GridClientOptions options)
+    {
+        if (new GridClientOptionsValidator().Validate(Options.DefaultName, options) is { Failed: true } invalid)
+            throw new OptionsValidationException(Options.DefaultName, typeof(GridClientOptions), invalid.Failures);
+    }
+
     public ValidateOptionsResult Validate(string? name, GridClientOptions options)
     {
         List<string> errors = [];

@@ -21,14 +21,17 @@ internal sealed class ConfiguredClustering : IProviderBuilder<IClientBuilder>
     /// <summary>Makes an Orleans client connect to the cluster in a connection string.</summary>
     public static void UseConnectionString(IClientBuilder builder, ConnectionText target)
     {
-        builder.Configure<ClusterOptions>(cluster =>
-        {
-            cluster.ClusterId = target.ClusterId ?? OrDefault(cluster.ClusterId, ClusterOptions.DefaultClusterId);
-            cluster.ServiceId = target.ServiceId ?? OrDefault(cluster.ServiceId, ClusterOptions.DefaultServiceId);
-        });
+        builder.Configure<ClusterOptions>(cluster => Name(cluster, target));
         builder.Services.AddSingleton(new RequiredInstallation(target.Installation) { Failover = target.Failover });
-        builder.Services.AddSingleton<IGatewayListProvider>(services => new NamedGateways(
-            target.GatewaysOrDefault, services.GetRequiredService<IOptions<GatewayOptions>>().Value.GatewayListRefreshPeriod));
+        builder.Services.AddSingleton<IGatewayListProvider>(services =>
+            new NamedGateways(target, services.GetRequiredService<IOptions<GatewayOptions>>().Value.GatewayListRefreshPeriod));
+    }
+
+    /// <summary>Sets the cluster and service IDs from the connection string, else from the application's options, else to the defaults.</summary>
+    public static void Name(ClusterOptions cluster, ConnectionText target)
+    {
+        cluster.ClusterId = target.ClusterId ?? OrDefault(cluster.ClusterId, ClusterOptions.DefaultClusterId);
+        cluster.ServiceId = target.ServiceId ?? OrDefault(cluster.ServiceId, ClusterOptions.DefaultServiceId);
 
         static string OrDefault(string id, string orleansDefault) => id == orleansDefault ? ConnectionText.DefaultId : id;
     }

@@ -4,10 +4,13 @@ using Orleans.Messaging;
 
 namespace Grid.Client.Hosting;
 
-/// <summary>Provides gateways by host name. Resolves the names on every refresh, because their addresses can change.</summary>
-internal sealed class NamedGateways(IReadOnlyList<HostPort> gateways, TimeSpan period) : IGatewayListProvider
+/// <summary>Provides the gateways of a connection string to Orleans. Resolves the names on every refresh.</summary>
+internal sealed class NamedGateways(ConnectionText target, TimeSpan period) : IGatewayListProvider
 {
     private readonly HostLookup _lookup = new(HostNames.ResolveAsync);
+
+    /// <inheritdoc cref="ConnectionText.Discovery"/>
+    public bool Discovery => target.Discovery;
 
     public TimeSpan MaxStaleness => period;
 
@@ -19,7 +22,7 @@ internal sealed class NamedGateways(IReadOnlyList<HostPort> gateways, TimeSpan p
     {
         List<Uri> found = [];
         SocketException? unknown = null;
-        foreach (HostPort gateway in gateways)
+        foreach (HostPort gateway in target.GatewaysOrDefault)
         {
             HostAddresses answer = await _lookup.ResolveAsync(gateway.Host, CancellationToken.None).ConfigureAwait(false);
             unknown ??= answer.Failure;

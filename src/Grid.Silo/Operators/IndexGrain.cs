@@ -14,14 +14,16 @@ using Orleans.Serialization.Invocation;
 namespace Grid.Silo.Operators;
 
 /// <summary>Reads and changes index definitions.</summary>
-[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-indexes")]
+[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType(TypeName)]
 internal sealed class IndexGrain(
     ClusterKeyspaces keyspaces,
     CallGate gate,
     IRoutingParticipants cluster,
     SiloMembership membership,
-    IGridSiloServiceClient silos) : Grain, IIndexGrain, IIncomingGrainCallFilter
+    IGridSiloServiceClient silos) : IIndexGrain, IIncomingGrainCallFilter
 {
+    public const string TypeName = "grid-indexes";
+
     private static readonly TimeSpan EstimateTime = TimeSpan.FromSeconds(2);
 
     public async Task Invoke(IIncomingGrainCallContext context)
@@ -93,12 +95,15 @@ internal sealed class IndexGrain(
     }
 
     /// <summary>Returns whether a user of a keyspace declares an index that exists, as applications do when they start.</summary>
-    private async Task<bool> IsRedeclarationAsync(IIncomingGrainCallContext call) =>
-        call.MethodName is nameof(SetIndexAsync)
-        && await gate.IdentifyAsync(call, typeof(IIndexGrain)) is { } user
+    internal async Task<bool> IsRedeclarationAsync(KnownUser? user, string? keyspace, byte[]? definition) =>
+        user is not null && keyspace is not null && definition is not null
         && !user.Everywhere.HasFlag(GridPermissions.Administer)
-        && (call.Request.GetArgument(0), call.Request.GetArgument(2)) is (string keyspace, byte[] definition)
         && user.EffectiveOn(Encoding.UTF8.GetBytes(keyspace)).HasFlag(GridPermissions.View)
         && IndexDefinition.Decode(definition) is { Unique: null } declared
         && IndexRules.Decode((await keyspaces.InspectAsync()).State).GetValueOrDefault(keyspace, []).Contains(declared);
+
+    private async Task<bool> IsRedeclarationAsync(IIncomingGrainCallContext call) =>
+        call.MethodName is nameof(SetIndexAsync)
+        && await gate.IdentifyAsync(call, typeof(IIndexGrain)) is { } user
+        && await IsRedeclarationAsync(user, call.Request.GetArgument(0) as string, call.Request.GetArgument(2) as byte[]);
 }

@@ -8,10 +8,12 @@ using Orleans.Concurrency;
 namespace Grid.Silo.Operators;
 
 /// <summary>Reads and changes keyspace settings.</summary>
-[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-keyspace-settings")]
+[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType(TypeName)]
 internal sealed class KeyspaceSettingsGrain(ClusterKeyspaces keyspaces, RoutingChanges routing, CallGate gate)
-    : Grain, IKeyspaceSettingsGrain, IIncomingGrainCallFilter
+    : IKeyspaceSettingsGrain, IIncomingGrainCallFilter
 {
+    public const string TypeName = "grid-keyspace-settings";
+
     public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, typeof(IKeyspaceSettingsGrain));
 
     public async Task<KeyspaceSettings> GetKeyspaceSettingsAsync(string keyspace)

@@ -13,7 +13,7 @@ namespace Grid.Silo.Grains;
 /// <summary>Returns the cluster information that clients need, from the silo that they are connected to.</summary>
 [StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-management")]
 internal sealed class ManagementGrain(GridSettings settings, CallGate gate, ClusterFormat format)
-    : Grain, IGridManagementGrain, IFormatLevelGrain, IBulkWriteGrain, IIncomingGrainCallFilter
+    : IGridManagementGrain, IFormatLevelGrain, IBulkWriteGrain, IIncomingGrainCallFilter
 {
     private static readonly string Version =
         typeof(ManagementGrain).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "unknown";

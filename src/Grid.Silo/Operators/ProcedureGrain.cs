@@ -18,7 +18,7 @@ internal interface ISiloProceduresGrain : IGrainWithStringKey
 
 /// <summary>Asks all silos for a procedure, because any of them can become a primary.</summary>
 [StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-procedures")]
-internal sealed class ProcedureGrain(SiloMembership membership, CallGate gate) : Grain, IProcedureGrain, IIncomingGrainCallFilter
+internal sealed class ProcedureGrain(SiloMembership membership, CallGate gate, IGrainFactory grains) : IProcedureGrain, IIncomingGrainCallFilter
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
 
@@ -40,7 +40,7 @@ internal sealed class ProcedureGrain(SiloMembership membership, CallGate gate) :
     {
         try
         {
-            ISiloProceduresGrain there = GrainFactory.GetGrain<ISiloProceduresGrain>(SiloBoundKey.For("procedures", silo));
+            ISiloProceduresGrain there = grains.GetGrain<ISiloProceduresGrain>(SiloBoundKey.For("procedures", silo));
             return await there.ContainsAsync(procedure).WaitAsync(ResponseTimeout);
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException or TypeLoadException)

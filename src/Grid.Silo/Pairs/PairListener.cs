@@ -1,4 +1,5 @@
 using System.Net;
+using Grid.Client.Connections;
 using Grid.Node.FullSync;
 using Grid.Node.Pairs;
 using Grid.Security;
@@ -20,7 +21,8 @@ namespace Grid.Silo.Pairs;
 /// </summary>
 internal sealed partial class PairListener(
     PairReceiver replicas, SiloFront front, SiloTransport transport, ShardMessenger messenger, PairConnections connections,
-    SiloMembership membership, ILogger<PairListener> logger, ControlResponder? control = null, StreamFrames? streams = null)
+    SiloMembership membership, ILogger<PairListener> logger, ControlResponder? control = null, StreamFrames? streams = null,
+    ILocalSiloDetails? local = null)
     : ISiloRoutes
 {
     /// <summary>The handshake timeout.</summary>
@@ -79,7 +81,9 @@ internal sealed partial class PairListener(
     {
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         (string to, string from) = PairFrames.ReadSilos(handshake.Text);
-        string? problem = WhyRejected(handshake.Version, to, from);
+        string? problem = handshake.Has(Handshake.AnySilo)
+            ? Refusals.DescribeSiloPort(local?.GatewayAddress?.Endpoint.Port ?? 0)
+            : WhyRejected(handshake.Version, to, from);
         Handshake response = Handshake.Response(problem, Handshake.SiloCapabilities);
         await context.Transport.Output.WriteAsync(response.ToBytes(), cancellation).ConfigureAwait(false);
         if (problem is not null)

@@ -1,3 +1,4 @@
+using Grid.Client.Security;
 using Grid.Security;
 using Grid.Silo.Membership;
 using Grid.Transport;
@@ -22,6 +23,8 @@ internal sealed partial class ClientListener(
     SiloMembership membership,
     ILocalSiloDetails local,
     IClusterIdentitySource cluster,
+    RefusedClients refused,
+    IServiceProvider services,
     ILogger<ClientListener> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
@@ -53,6 +56,8 @@ internal sealed partial class ClientListener(
     public static void AddTo(IServiceCollection services)
     {
         services.AddSingleton<ClientListener>();
+        services.AddSingleton<ControlMethods>();
+        services.AddSingleton<GatewayDirectory>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<ClientListener>());
         services.HandleClients<ClientListener>(static (handler, next, context) => handler.RunAsync(next, context));
     }
@@ -87,9 +92,13 @@ internal sealed partial class ClientListener(
 
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, deadline.Token).ConfigureAwait(false);
         string? problem = WhyRejected(handshake);
-        string identity = cluster.GetIdentity().Format();
+        ClusterIdentity identity = cluster.GetIdentity();
+
+        // The client refuses this silo when it reads the response.
+        if (ClusterIdentity.Differ(identity.ClusterId, ClusterIdentity.Parse(handshake.Text).ClusterId))
+            refused.Announce(context.RemoteEndPoint);
         Handshake response = Handshake.Response(
-            problem, Handshake.ClientCapabilities, Handshake.SiloPrefix + membership.Local, identity);
+            problem, Handshake.ClientCapabilities, Handshake.ControlCapability, Handshake.SiloPrefix + membership.Local, identity.Format());
         await context.Transport.Output.WriteAsync(response.ToBytes(), deadline.Token).ConfigureAwait(false);
         if (problem is null)
             await ReceiveAsync(context).ConfigureAwait(false);
@@ -101,11 +110,8 @@ internal sealed partial class ClientListener(
     {
         if (handshake.Version != Handshake.CurrentVersion)
             return $"the client's protocol version is {handshake.Version}, but this silo's is {Handshake.CurrentVersion}";
-
-        // A client that searches for silos opens spare connections, which could use up the quota of its user.
-        if (handshake.Text == Handshake.AnySilo)
-            return limits.BoundsConnections ? "the client is behind a load balancer, and Grid:ClientConnectionsMax is set" : null;
-        return handshake.Text == membership.Local ? null : $"this is silo {membership.Local}, not {handshake.Text}";
+        bool isForThisSilo = handshake.Has(Handshake.AnySilo) || handshake.Text == membership.Local;
+        return isForThisSilo ? null : $"this is silo {membership.Local}, not {handshake.Text}";
     }
 
     private async Task ReceiveAsync(ConnectionContext context)
@@ -117,7 +123,10 @@ internal sealed partial class ClientListener(
             Address = context.RemoteEndPoint,
             Account = new ClientAccount(IdSpan.Create(caller?.Client ?? context.ConnectionId)),
         };
-        ServedClient connection = new(context, handler, front.Counts);
+
+        // The control methods depend on the routes, which depend on this class.
+        ServedClient connection = new(context, handler, front.Counts, services.GetRequiredService<ControlMethods>());
+        context.Features.Set<IDrainableConnection>(connection);
         lock (_lock)
         {
             _connections.Add(connection);
@@ -136,6 +145,7 @@ internal sealed partial class ClientListener(
         {
             lock (_lock)
                 _connections.Remove(connection);
+            connection.OnEnded();
         }
     }
 

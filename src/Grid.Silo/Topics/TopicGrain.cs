@@ -15,8 +15,7 @@ internal sealed class TopicGrain(TopicHub hub, TopicSessionLimit limit, CallGate
 {
     public const string TypeName = "grid-topic";
 
-    private static readonly TimeSpan PollTime = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan IdleCheckPeriod = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan IdleCheckPeriod = TimeSpan.FromSeconds(15);
 
     private TopicSession? _session;
     private bool _wasUsed;
@@ -40,7 +39,7 @@ internal sealed class TopicGrain(TopicHub hub, TopicSessionLimit limit, CallGate
         if (!limit.TryEnter())
         {
             DeactivateOnIdle();
-            throw new GridOverloadedException($"The silo has reached its limit of {TopicSessionLimit.Max} clients that use topics.");
+            throw TopicSessionLimit.CreateError();
         }
 
         _session = new TopicSession(hub, pages.Memory.Retained.TopicMessages, time, audit.Denied);
@@ -64,9 +63,7 @@ internal sealed class TopicGrain(TopicHub hub, TopicSessionLimit limit, CallGate
             return null;
         }
 
-        await session.WaitAsync().WaitAsync(PollTime)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        return session.Take();
+        return await session.PollAsync();
     }
 
     public Task CloseAsync()
@@ -107,6 +104,8 @@ internal sealed class TopicSessionLimit
     private int _count;
 
     public int Count => Volatile.Read(ref _count);
+
+    public static GridOverloadedException CreateError() => new($"The silo has reached its limit of {Max} clients that use topics.");
 
     public bool TryEnter()
     {

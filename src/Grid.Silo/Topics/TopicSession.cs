@@ -8,7 +8,7 @@ using Grid.Storage.Retention;
 namespace Grid.Silo.Topics;
 
 /// <summary>The subscriptions of one external client, and the bounded buffer of deliveries that it polls.</summary>
-/// <remarks>Deliveries are thread-safe. The other methods run on the grain's scheduler.</remarks>
+/// <remarks>Deliveries are thread-safe. The other methods run on the scheduler of the session's host.</remarks>
 /// <param name="bus">The silo's hub.</param>
 /// <param name="budget">The budget for the buffers of all sessions.</param>
 /// <param name="time">The clock.</param>
@@ -23,6 +23,8 @@ internal sealed class TopicSession(ITopicBus bus, RetentionBudget budget, TimePr
     /// healthy clients needs far less memory than their buffers add up to.
     /// </summary>
     public static readonly TimeSpan BurstTime = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan PollTime = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<long, Subscription> _subscriptions = [];
@@ -77,6 +79,14 @@ internal sealed class TopicSession(ITopicBus bus, RetentionBudget budget, TimePr
         {
             return new TopicResult(0, rejection as GridException ?? new GridException(rejection.Message));
         }
+    }
+
+    /// <summary>Waits up to a second for deliveries, and removes the next batch of them.</summary>
+    public async Task<TopicDelivery[]> PollAsync()
+    {
+        await WaitAsync().WaitAsync(PollTime)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        return Take();
     }
 
     /// <summary>Returns a task that completes when there are deliveries.</summary>
