@@ -75,23 +75,34 @@ internal sealed class HarnessClient : IAsyncDisposable
         {
             client.Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = clusterId);
             client.UseStaticClustering(gateways);
-            client.UseConnectionRetryFilter(static async (_, stopping) =>
-            {
-                await Task.Delay(RetryDelay, stopping);
-                return true;
-            });
+            client.UseConnectionRetryFilter(RetryAsync);
             configure(client);
         });
-        return await StartAsync(builder, static services => services, cancellation);
+        return await StartAsync(builder, cancellation);
+    }
+
+    /// <summary>Starts a host whose Grid client has a connection string. It adds an Orleans client for the operator's calls.</summary>
+    /// <exception cref="CommandException">No silo responded in time.</exception>
+    public static async Task<HarnessClient> StartWithOrleansAsync(HostApplicationBuilder builder)
+    {
+        builder.Configuration["Orleans:Clustering:ProviderType"] = "Grid";
+        builder.UseOrleansClient(static client => client.UseConnectionRetryFilter(RetryAsync));
+        HarnessClient started = await StartAsync(builder, CancellationToken.None);
+        await started.Grid.WaitUntilReadyAsync(ConnectTimeout);
+        return started;
+    }
+
+    private static async Task<bool> RetryAsync(Exception failure, CancellationToken stopping)
+    {
+        await Task.Delay(RetryDelay, stopping);
+        return true;
     }
 
     /// <summary>Starts a host that has a Grid client, which connects to its cluster.</summary>
     /// <param name="builder">Builds the host.</param>
-    /// <param name="findOrleans">Given the host's services, returns those of the Orleans client.</param>
     /// <param name="cancellation">Cancels the attempt.</param>
     /// <exception cref="CommandException">No silo responded in time.</exception>
-    public static async Task<HarnessClient> StartAsync(
-        HostApplicationBuilder builder, Func<IServiceProvider, IServiceProvider> findOrleans, CancellationToken cancellation)
+    private static async Task<HarnessClient> StartAsync(HostApplicationBuilder builder, CancellationToken cancellation)
     {
         IHost host = builder.Build();
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -99,7 +110,7 @@ internal sealed class HarnessClient : IAsyncDisposable
         try
         {
             await host.StartAsync(deadline.Token);
-            return new HarnessClient(host, findOrleans(host.Services).GetRequiredService<IGrainFactory>());
+            return new HarnessClient(host, host.Services.GetRequiredService<IGrainFactory>());
         }
         catch (Exception failure)
             when (!cancellation.IsCancellationRequested && (failure is not OperationCanceledException || deadline.IsCancellationRequested))

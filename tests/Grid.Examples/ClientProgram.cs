@@ -17,6 +17,37 @@ public sealed class ClientProgram(RunningGrid running)
         Assert.Equal("1", (await running.Grid.GetKeyspace<string, string>("counters").GetAsync("visits")).Value);
     }
 
+    [Fact]
+    public async Task A_program_without_a_host_connects_in_one_line()
+    {
+        string address = Host.CreateApplicationBuilder(running.ClientArguments).Configuration["ConnectionStrings:grid"]!;
+
+        #region connection
+        await using GridConnection grid = await GridConnection.OpenAsync(address);      // For example, "grid:30000".
+        long starts = await grid.GetKeyspace<string, long>("counters").IncrementAsync("starts");
+        #endregion
+
+        Assert.Equal(1, starts);
+    }
+
+    [Fact]
+    public async Task Each_named_client_has_its_own_connection_string()
+    {
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder(running.ClientArguments);
+        builder.Configuration["ConnectionStrings:orders"] = builder.Configuration["ConnectionStrings:grid"];
+        builder.Configuration["ConnectionStrings:sessions"] = builder.Configuration["ConnectionStrings:grid"];
+
+        #region keyed-clients
+        builder.AddKeyedGridClient("orders");                                           // ConnectionStrings:orders
+        builder.AddKeyedGridClient("sessions", options => options.Optional = true);     // ConnectionStrings:sessions
+        #endregion
+
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        Assert.NotSame(host.Services.GetRequiredKeyedService<IGrid>("orders"), host.Services.GetRequiredKeyedService<IGrid>("sessions"));
+        await host.StopAsync();
+    }
+
     private static async Task PrintedProgram(string[] args)
     {
         #region client

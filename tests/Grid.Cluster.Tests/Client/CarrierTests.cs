@@ -35,7 +35,7 @@ public sealed class CarrierTests
     {
         IHost silo = await EmbeddedHost.StartSiloAsync(
             $"Grid:ShardCount={Shards}", "Security:Administrator=boss", $"Security:AdministratorPassword={CheapHash.Of("secret")}");
-        UserRecord user = new() { Name = "shop", Password = CheapHash.Of("shop's"), Grants = ["orders=data", "items=data"] };
+        UserRecord user = new() { Name = "shop", Password = CheapHash.Of("shop's"), Grants = ["orders=data", "items=data", "topic/news=data"] };
         IUserGrain users = silo.Services.GetRequiredService<IGrainFactory>().GetGrain<IUserGrain>(0);
         Assert.Null((await users.SetUserAsync(user, isNew: true)).Problem);
         using IHost client =
@@ -58,6 +58,7 @@ public sealed class CarrierTests
             await Assert.ThrowsAsync<GridAccessDeniedException>(async () => await secrets.GetAsync(1, cancellationToken: Token)));
         await Assert.ThrowsAsync<GridAccessDeniedException>(async () => await secrets.SetAsync(1, Large, cancellationToken: Token));
         await (usesGrainCalls ? WatchAsync(orders) : ExpectAsync([], () => WatchAsync(orders)));
+        await CheckControlCallsAsync(EmbeddedHost.GridOf(client), EmbeddedHost.GridOf(silo));
         await client.StopAsync(CancellationToken.None);
         await EmbeddedHost.StopAsync(silo);
     }
@@ -74,13 +75,15 @@ public sealed class CarrierTests
         HostPort[] gateways =
             [.. new[] { first, second }.Select(static silo => new HostPort("127.0.0.1", EmbeddedHost.GatewayOf(silo).Port))];
         new ConnectionBalancer(gateways, static _ => { }).RunAsync(listener.Server, Token).Ignore();
-        using IHost client = await StartClientAsync((IPEndPoint)listener.LocalEndpoint, usesGrainCalls: false);
+        using IHost client =
+            EmbeddedHost.Build(static builder => builder.AddGridClient(), $"ConnectionStrings:grid={listener.LocalEndpoint};discovery=false");
+        await client.StartAsync(Token);
         IKeyspace<int, string> orders = EmbeddedHost.GridOf(client).GetKeyspace<int, string>("orders");
         await SetLargeValuesAsync(orders);
 
         await Until.TrueAsync("each silo has a primary and a connection", () =>
             RouterOf(client).FindConnection(0) is { } one && RouterOf(client).FindConnection(1) is { } other && one.Silo != other.Silo);
-        await ExpectAsync([], () => SetLargeValuesAsync(orders));
+        await SetLargeValuesAsync(orders);
 
         // Both directions of the silos' duplex connection carry large batches too.
         foreach (IHost silo in new[] { first, second })
@@ -91,9 +94,36 @@ public sealed class CarrierTests
         }
 
         await EmbeddedHost.StopAsync(second);
-        await ExpectAsync([], () => SetLargeValuesAsync(orders));
+        await SetLargeValuesAsync(orders);
         await client.StopAsync(CancellationToken.None);
         await EmbeddedHost.StopAsync(first);
+    }
+
+    private static async Task CheckControlCallsAsync(IGrid outside, IGrid inside)
+    {
+        KeyspaceSettings stored = await inside.ConfigureKeyspaceAsync("orders", new KeyspaceSettings { EntriesMax = 1000 }, Token);
+        Assert.Equal(stored, await outside.GetKeyspaceSettingsAsync("orders", Token));
+        await DeniedAsync(
+            "call GetKeyspaceSettingsAsync on keyspace 'secrets', which needs 'secrets=view'",
+            async () => await outside.GetKeyspaceSettingsAsync("secrets", Token));
+        await DeniedAsync(
+            "call SetKeyspaceSettingsAsync of grid-keyspace-settings, which needs '*=administer'",
+            async () => await outside.ConfigureKeyspaceAsync("orders", settings: null, Token));
+
+        IKeyspace<int, Item> items = outside.GetKeyspace<int, Item>("items");
+        KeyspaceIndex index = await inside.GetKeyspace<int, Item>("items").CreateIndexAsync(static item => item.Price, cancellationToken: Token);
+        Assert.Equal(index, await items.CreateIndexAsync(static item => item.Price, cancellationToken: Token));
+        await DeniedAsync("call SetIndexAsync of grid-indexes, which needs '*=administer'", async () => await items.DropIndexAsync(index.Name, Token));
+
+        await using ITopicSubscription<int> news = await outside.GetTopic<int>("news").SubscribeAsync(Token);
+        Assert.Equal(1, await outside.GetTopic<int>("news").PublishAsync(7, Token));
+        Assert.Equal(7, (await news.FirstAsync(Token)).Value);
+        await DeniedAsync("publish to topic 'secrets'", async () => await outside.GetTopic<int>("secrets").PublishAsync(7, Token));
+
+        static async Task DeniedAsync(string what, Func<Task> call) => Assert.StartsWith(
+            $"User 'shop' does not have permission to {what}.",
+            (await Assert.ThrowsAsync<GridAccessDeniedException>(call)).Message,
+            StringComparison.Ordinal);
     }
 
     private static ShardRouter RouterOf(IHost host) =>

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Grid.Client;
 using Grid.Client.Commands;
-using Grid.Client.Contracts;
+using Grid.Client.Connections;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Client.Near;
@@ -88,22 +88,19 @@ public sealed class OwnConnectionTests
     {
         IHost first = await EmbeddedHost.StartSiloAsync();
 
-        // Without bundles, the client never refreshes its routes, which would also make the silo compare them.
-        using IHost client = EmbeddedHost.Build(
-            static builder => builder.AddGridClient(static options => options.BundlesInFlightMax = 0),
-            $"ConnectionStrings:grid={EmbeddedHost.GatewayOf(first)}");
-        await client.StartAsync(Token);
-        IServiceProvider orleans = client.Services.GetRequiredService<OwnClient>().Services;
-        FrontInfo front = await orleans.GetRequiredService<IGrainFactory>().GetGrain<IFrontGrain>(0).DescribeAsync();
-        GatewayConnector connector = new(orleans, ThreadPoolWorkQueue.Instance, TimeProvider.System);
-        RequestConnection connection = Assert.IsType<RequestConnection>(await connector.ConnectAsync(front, lane: 0, Token));
+        // A client would refresh its routes, which would also make the silo compare them.
+        using ServiceProvider services = new ServiceCollection().BuildServiceProvider();
+        ClusterTarget target = ClusterTarget.Of(ConnectionText.ParseForClient(null, "none"), services);
+        GatewayDialer dialer = new(target, GridFactory.CreateSecurity(new(), services), ThreadPoolWorkQueue.Instance, TimeProvider.System);
+        RequestConnection connection = await dialer.ConnectToAnyAsync(EmbeddedHost.GatewayOf(first), static () => [], Token);
+        first.Services.GetRequiredService<ClientRoutes>().Refresh();
         await Until.TrueAsync("the new connection is notified", () => connection.RoutesChanged.IsCompleted);
 
         connection.ResetRoutesChanged();
         IHost second = await EmbeddedHost.StartSiloAsync($"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(first).SiloPort}");
         await Until.TrueAsync("the join is reported", () => connection.RoutesChanged.IsCompleted);
         Assert.True(connection.IsOpen);
-        await client.StopAsync(CancellationToken.None);
+        connection.Close(new IOException());
         await EmbeddedHost.StopAsync(second);
         await EmbeddedHost.StopAsync(first);
     }
@@ -171,7 +168,7 @@ public sealed class OwnConnectionTests
         await Until.TrueAsync("every shard has a connection", () =>
         {
             ofShard = [.. Enumerable.Range(0, 8).Select(router.FindConnection)];
-            return !ofShard.Contains(null);
+            return !ofShard.Contains(null) && ofShard.Distinct().Count() >= connections;
         });
 
         Assert.Equal(connections, ofShard.Distinct().Count());

@@ -53,7 +53,8 @@ public sealed class TopicTests
     public async Task An_external_subscription_survives_the_loss_of_its_silo_with_a_gap()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(3, GridCluster.Small(1));
-        using RemoteTopicBus bus = new(new TopicSessions(cluster.Client.ServiceProvider, own: null).CreateAsync, Until.Limit, TimeProvider.System);
+        GrainControlCalls calls = new(cluster.Client.ServiceProvider, watch: null);
+        using RemoteTopicBus bus = new(calls.CreateTopicSessionAsync, Until.Limit, TimeProvider.System);
         Topic<int> outside = new(bus, "numbers", new NoSerializer(), options: null);
         await using ITopicSubscription<int> subscription = await outside.SubscribeAsync(Token);
         InProcessSiloHandle victim = cluster.Silos.First(silo => cluster.ServicesOf(silo).GetRequiredService<TopicSessionLimit>().Count > 0);

@@ -1,5 +1,4 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
@@ -15,8 +14,8 @@ public sealed partial class UserTests
         await AddAsync("boss", "*=all", "boss's");
         string password = CheapHash.Of("viewer's");
         await ChangeAsync(new UserRecord { Name = "viewer", Password = password, Grants = ["orders=data", "*=view"] }, isNew: true);
-        using IHost host = await StartClientAsync("Security:User=viewer", "Security:UserPassword=viewer's");
-        IFollowGrain links = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0);
+        using IHost host = await StartOrleansClientAsync("Security:User=viewer", "Security:UserPassword=viewer's");
+        IFollowGrain links = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0);
         FollowRequest request = new() { Source = "unknown://ann:hunter2@source", Replace = true };
 
         await Until.AnswersAsync("the links are listed", async () => await Record.ExceptionAsync(links.GetLinksAsync) is null);

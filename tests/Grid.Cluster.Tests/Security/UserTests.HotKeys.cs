@@ -1,6 +1,5 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Hosting;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Replication.HotKeys;
 using Microsoft.Extensions.DependencyInjection;
@@ -18,8 +17,8 @@ public sealed partial class UserTests
         await AddAsync("boss", "*=all", "boss's");
         UserRecord viewer = new() { Name = "viewer", Password = CheapHash.Of("viewer's"), Grants = ["open=scan", "*=read,view"] };
         await ChangeAsync(viewer, isNew: true);
-        using IHost host = await StartClientAsync("Security:User=viewer", "Security:UserPassword=viewer's");
-        IGrainFactory grains = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>();
+        using IHost host = await StartOrleansClientAsync("Security:User=viewer", "Security:UserPassword=viewer's");
+        IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
         KeyActivity activity = null!;
 
         // A new primary has no samples, so each attempt uses the keys again.

@@ -1,6 +1,5 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Hosting;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Node.Copies;
 using Grid.Node.Time;
@@ -22,7 +21,7 @@ public sealed partial class UserTests
         string password = CheapHash.Of("teller's");
         await ChangeAsync(new UserRecord { Name = "teller", Password = password, Grants = ["bank*=data", "*=view"] }, isNew: true);
         await EmbeddedHost.GridOf(_first).ConfigureKeyspaceAsync("bank-small", new KeyspaceSettings { EntriesMax = 3 }, Token);
-        using IHost host = await StartClientAsync("Security:User=teller", "Security:UserPassword=teller's");
+        using IHost host = await StartOrleansClientAsync("Security:User=teller", "Security:UserPassword=teller's");
         IGrid grid = EmbeddedHost.GridOf(host);
         IKeyspace<string, long> bank = grid.GetKeyspace<string, long>("bank");
         await SpreadAsync("bank-large");
@@ -35,7 +34,7 @@ public sealed partial class UserTests
         foreach (string untouched in (string[])["vault", "bank-small"])
             Assert.Equal(0, (await EmbeddedHost.GridOf(_first).GetKeyspace(untouched).GetStatisticsAsync(cancellationToken: Token)).Entries);
 
-        IGrainFactory grains = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>();
+        IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
         IGridOperatorGrain cluster = grains.GetGrain<IGridOperatorGrain>(0);
         ReportedKey[] keys = [];
         await Until.AnswersAsync("the conflicts are reported", async () =>

@@ -80,7 +80,7 @@ public sealed partial class UserTests : IAsyncLifetime
 
         await AddAsync("boss", "*=all", "boss's");
         await AddAsync("shop", "sales=write", "shop's");
-        using IHost host = await StartClientAsync("Security:User=shop", "Security:UserPassword=shop's");
+        using IHost host = await StartOrleansClientAsync("Security:User=shop", "Security:UserPassword=shop's");
         IKeyspace<string, Sale> sales = EmbeddedHost.GridOf(host).GetKeyspace<string, Sale>("sales");
         IKeyspace<string, Sale> salaries = EmbeddedHost.GridOf(host).GetKeyspace<string, Sale>("salaries");
 
@@ -89,7 +89,7 @@ public sealed partial class UserTests : IAsyncLifetime
             .CreateIndexAsync(static sale => sale.Total, cancellationToken: Token).AsTask());
         await DeniedAsync(() => sales.DropIndexAsync("total", Token).AsTask());
         await DeniedAsync(() => salaries.CreateIndexAsync(static sale => sale.Total, cancellationToken: Token).AsTask());
-        IIndexGrain raw = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>().GetGrain<IIndexGrain>(0);
+        IIndexGrain raw = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IIndexGrain>(0);
         await DeniedAsync(() => raw.GetIndexesAsync("salaries"));
         byte[] definition = Assert.Single(await raw.GetIndexesAsync("sales"));
         await DeniedAsync(() => raw.SetIndexAsync("salaries", "total", definition));
@@ -145,7 +145,7 @@ public sealed partial class UserTests : IAsyncLifetime
             await Record.ExceptionAsync(() => EmbeddedHost.GridOf(early).GetKeyspace<string, int>("early").SetAsync("kept", 2, options: new CallOptions { Timeout = TimeSpan.FromSeconds(1) }, cancellationToken: Token).AsTask()) is GridException);
         Assert.Contains("this client has no credentials", (await Assert.ThrowsAsync<GridAccessDeniedException>(() => StartClientAsync())).Message, StringComparison.Ordinal);
 
-        using IHost host = await StartClientAsync("Security:User=reader", "Security:UserPassword=reader's");
+        using IHost host = await StartOrleansClientAsync("Security:User=reader", "Security:UserPassword=reader's");
         IKeyspace<string, int> typed = EmbeddedHost.GridOf(host).GetKeyspace<string, int>(Keyspace);
         Assert.Equal(1, (await typed.GetAsync("kept", cancellationToken: Token)).Value);
         await DeniedAsync(() => typed.SetAsync("kept", 2, cancellationToken: Token).AsTask());
@@ -168,7 +168,7 @@ public sealed partial class UserTests : IAsyncLifetime
         Task<GridAccessDeniedException>[] writes = [.. Enumerable.Range(0, 50).Select(i => DeniedAsync(() => typed.SetAsync($"{i}", i, cancellationToken: Token).AsTask()))];
         await Task.WhenAll([.. reads, .. writes]);
 
-        IGrainFactory grains = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>();
+        IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
         IKeyspaceGrain raw = grains.GetGrain<IKeyspaceGrain>(Keyspace);
         Assert.True((await raw.GetAsync(new GetRequest { Key = "kept"u8.ToArray(), ReadMode = ReadMode.Local })).Found);
         await DeniedAsync(() => raw.SetAsync(new SetRequest { Key = "kept"u8.ToArray(), Value = [1] }).AsTask());
@@ -177,7 +177,8 @@ public sealed partial class UserTests : IAsyncLifetime
         Assert.Equal(1, (await raw.GetStatisticsAsync(new CallRequest())).Entries);
         await DeniedAsync(() => EmbeddedHost.GridOf(host).GetKeyspace("logs").GetStatisticsAsync(cancellationToken: Token).AsTask());
         await DeniedAsync(() => grains.GetGrain<IKeyspaceGrain>("logs").GetStatisticsAsync(new CallRequest()).AsTask());
-        IGrid plain = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IClusterClient>().GetGrid();
+        host.Services.GetRequiredService<CarrierOptions>().UsesGrainCalls = true;
+        await using GridClient plain = GridClientExtensions.Make(host.Services);
         CallOptions longTimeout = new() { Timeout = Until.Limit };
         Assert.Equal(0, await plain.GetKeyspace(Keyspace).GetList<int>("list").CountAsync(longTimeout, Token));
         await DeniedAsync(() => plain.GetKeyspace(Keyspace).GetList<int>("list").PushAsync(1, options: longTimeout, cancellationToken: Token).AsTask());
@@ -333,10 +334,15 @@ public sealed partial class UserTests : IAsyncLifetime
             () => $"{answer?.Problem} {string.Join(", ", answer?.Silent ?? [])}");
     }
 
-    private async Task<IHost> StartClientAsync(params string[] settings)
+    private Task<IHost> StartClientAsync(params string[] settings) => StartClientAsync(static builder => builder.AddGridClient(), settings);
+
+    private Task<IHost> StartOrleansClientAsync(params string[] settings) =>
+        StartClientAsync(static builder => builder.UseOrleansClient().AddGridClient(), ["Orleans:Clustering:ProviderType=Grid", .. settings]);
+
+    private async Task<IHost> StartClientAsync(Action<HostApplicationBuilder> add, string[] settings)
     {
         IHost client = EmbeddedHost.Build(
-            static builder => builder.AddGridClient(),
+            add,
             [$"ConnectionStrings:grid={EmbeddedHost.GatewayOf(_first)},{EmbeddedHost.GatewayOf(_second)}", $"Security:Certificate={_authority.Issue("client", isSilo: false)}", $"Security:Authority={_authority.Root}", .. settings]);
         try
         {

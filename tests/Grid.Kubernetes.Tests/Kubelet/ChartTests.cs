@@ -1,14 +1,12 @@
 using System.Diagnostics;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Hosting;
 using Grid.Harness;
 using Grid.Harness.Chaos;
 using Grid.Kubernetes.Tests.Agent;
 using Grid.Kubernetes.Tests.ControlPlane;
 using Grid.Kubernetes.Tests.Measurement;
 using k8s.Models;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
 
@@ -66,7 +64,7 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
             options.Timeout = TimeSpan.FromSeconds(25);
             options.ConnectTimeout = TimeSpan.FromMinutes(2);
         });
-        return HarnessClient.StartAsync(builder, static host => host.GetRequiredService<OwnClient>().Services, CancellationToken.None);
+        return HarnessClient.StartWithOrleansAsync(builder);
     }
 
     /// <summary>Returns the status, or null if no silo responds. <see cref="ClusterObserver"/> would not wait long enough.</summary>

@@ -1,13 +1,11 @@
 using System.Diagnostics;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Hosting;
 using Grid.Harness;
 using Grid.Kubernetes.Tests.Agent;
 using Grid.Kubernetes.Tests.Measurement;
 using k8s.Models;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
 
@@ -84,7 +82,7 @@ public abstract class Scenario(Installation installation) : IAsyncLifetime
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddInMemoryCollection(ClientSettings);
         builder.AddGridClient();
-        return HarnessClient.StartAsync(builder, static host => host.GetRequiredService<OwnClient>().Services, CancellationToken.None);
+        return HarnessClient.StartWithOrleansAsync(builder);
     }
 
     private protected Task<Outcome> UnderLoadAsync(string name, int silos, params string[] commands) =>

@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts;
+using Grid.Client.Hosting;
 using Grid.Client.Topics;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -18,7 +19,8 @@ public sealed class RemoteTopicBusTests
         TaskCompletionSource sent = new(TaskCreationOptions.RunContinuationsAsynchronously);
         ITopicGrain silent = Played.Of<ITopicGrain>((call, _) =>
             call.Name == nameof(ITopicGrain.ExecuteAsync) && sent.TrySetResult() ? new TaskCompletionSource<TopicResult[]?>().Task : Task.CompletedTask);
-        using RemoteTopicBus bus = new(() => Task.FromResult(silent), TimeSpan.FromSeconds(1), time);
+        IRemoteTopicSession session = new GrainTopicSession(silent);
+        using RemoteTopicBus bus = new(() => Task.FromResult(session), TimeSpan.FromSeconds(1), time);
         Task inFlight = bus.PublishAsync([1], [1]).AsTask();
         await sent.Task.WaitAsync(Limit);
         Task queued = bus.PublishAsync([1], [2]).AsTask();
