@@ -39,6 +39,7 @@ internal static partial class GridFactory
     /// <summary>Creates a client that opens its own connections.</summary>
     public static GridClient CreateDirect(GridClientOptions options, ClusterTarget target, ClusterSecurity security, IServiceProvider services)
     {
+        security.Validate();
         ThreadPoolWorkQueue work = new();
         GatewayDialer dialer = new(target, security, work, TimeOf(services)) { PollsForReplies = options.PollForReplies };
         DirectTransport transport = new(target, dialer, TimeProvider.System, LoggersOf(services))

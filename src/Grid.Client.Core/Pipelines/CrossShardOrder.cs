@@ -268,7 +268,7 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardSet s
         var probe = SingleOperation<bool>.Rent(
             dispatcher.Calls, waiting.Keyspace, data.Kind, waiting.Settings, static (_, in _) => true, null, default);
         (probe.DeadlineMs, probe.IsShardBound) = (waiting.DeadlineMs, true);
-        probe.Task.AsTask().Ignore();
+        _ = probe.Task.AsTask().ContinueWith(static probed => probed.Exception, TaskScheduler.Default);
         dispatcher.Capacity.Add(1, Batch.SizeOf(data));
         pipeline.Enqueue(probe, 0, data, mayRunInline: false);
     }

@@ -34,7 +34,7 @@ internal static class ClientLogin
 
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(context.ConnectionClosed);
         deadline.CancelAfter(AnswerTime);
-        byte[] login = security.MakeLogin();
+        byte[] login = await security.MakeLoginAsync(deadline.Token).ConfigureAwait(false);
         (LoginAnswer answer, string text) = await ExchangeAsync(context, login, deadline.Token).ConfigureAwait(false);
         if (answer == LoginAnswer.Refused)
             throw new GridAccessDeniedException($"The silo at {context.RemoteEndPoint} rejected {security.User}: {text}.");

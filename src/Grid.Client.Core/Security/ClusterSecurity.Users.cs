@@ -38,10 +38,6 @@ internal sealed partial class ClusterSecurity
         return LoginFrame.Login("", token.Trim());
     }
 
-    /// <inheritdoc cref="MakeLoginAsync"/>
-    [Obsolete("Use MakeLoginAsync, because a provider of credentials is asynchronous.")]
-    public byte[] MakeLogin() => MakeLoginAsync(default).AsTask().GetAwaiter().GetResult();
-
     /// <summary>Returns whether the connection is encrypted or loopback, or plaintext credentials are explicitly allowed.</summary>
     public bool MaySendPassword(ConnectionContext connection) =>
         connection.Features.Get<SslStream>() is not null || _options.AllowInsecure || connection.RemoteEndPoint is IPEndPoint { Address: { } address } && IPAddress.IsLoopback(address);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
@@ -7,7 +8,6 @@ using Grid.Client;
 using Grid.Client.Connections;
 using Grid.Client.Control;
 using Grid.Client.Security;
-using Grid.Testing;
 using Grid.Tests.Transport;
 using Grid.Transport;
 using Grid.Transport.Connections;
@@ -22,6 +22,7 @@ public sealed class DirectTransportTests : IGatewayDialer, IDisposable
 {
     private const int ProxyPort = 9;
 
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
     private static readonly SiloEntry[] Silos = [new("1", "127.0.0.1:1", "", []), new("2", "127.0.0.1:2", "", [])];
 
     private readonly ConcurrentQueue<(ScriptedSilo Silo, RequestConnection Connection)> _opened = new();
@@ -81,7 +82,7 @@ public sealed class DirectTransportTests : IGatewayDialer, IDisposable
         FakeTimeProvider time = new();
         using ConnectionTable table = new(static _ => { });
         SiloSearch search = new(TargetOf(new Seed(Loopback(ProxyPort))), this, table, time, static () => { }, Token);
-        await Until.TrueAsync("the client has searched twice", () =>
+        await UntilAsync("the client has searched twice", () =>
         {
             search.Step(Describe("1"), Silos);
             time.Advance(TimeSpan.FromMilliseconds(100));
@@ -133,6 +134,12 @@ public sealed class DirectTransportTests : IGatewayDialer, IDisposable
     Task<RequestConnection> IGatewayDialer.ConnectToSiloAsync(IPEndPoint address, string silo, int? lane, CancellationToken _) =>
         Task.FromResult(Open(address));
 
+    private static async Task UntilAsync(string what, Func<bool> isTrue)
+    {
+        for (long began = Stopwatch.GetTimestamp(); !isTrue(); await Task.Delay(5, Token))
+            Assert.True(Stopwatch.GetElapsedTime(began) < Limit, $"Timed out before {what}.");
+    }
+
     private static IPEndPoint Loopback(int port) => new(IPAddress.Loopback, port);
 
     private static ClusterTarget TargetOf(params Seed[] seeds) =>
@@ -143,10 +150,10 @@ public sealed class DirectTransportTests : IGatewayDialer, IDisposable
     private async Task ConnectAsync(params Seed[] seeds)
     {
         _transport = new DirectTransport(TargetOf(seeds), this, TimeProvider.System, NullLoggerFactory.Instance);
-        await _transport.ConnectAsync(Until.Limit, Token);
+        await _transport.ConnectAsync(Limit, Token);
     }
 
-    private Task UntilRoutedAsync(params string[] silos) => Until.TrueAsync(
+    private Task UntilRoutedAsync(params string[] silos) => UntilAsync(
         $"the shards have connections to {string.Join(" and ", silos)}",
         () => silos.Index().All(shard => _transport!.Router.FindConnection(shard.Index)?.Silo == shard.Item));
 
