@@ -24,7 +24,7 @@ public sealed class FrameTests
                 writer.Append(FrameKind.Batch, 7, [0xAA, 0xBB, 0xCC]);
                 writer.Append(FrameKind.Leaving, 0, []);
             })));
-        Assert.Equal(Enumerable.Range(1, 18).Except([11]), Enum.GetValues<FrameKind>().Select(static kind => (int)kind));
+        Assert.Equal(Enumerable.Range(1, 19).Except([11]), Enum.GetValues<FrameKind>().Select(static kind => (int)kind));
         Assert.Equal("4752494204010200" + "6E6F", Convert.ToHexString(Handshake.Response("no").ToBytes()));
         Assert.Equal("4752494204000700" + "71756572696573", Convert.ToHexString(Handshake.Response(null, "queries").ToBytes()));
         Assert.Equal(("lanes parts", "duplex lanes parts"), (Handshake.ClientCapabilities, Handshake.SiloCapabilities));
