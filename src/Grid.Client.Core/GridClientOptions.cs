@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Grid.Client;
 
 /// <summary>Options for the Grid client. They are validated when the host starts, and an error names the invalid option.</summary>
@@ -135,6 +137,13 @@ public sealed class GridClientOptions
     /// codec, and JSON for all others.
     /// </summary>
     public IGridSerializer? Serializer { get; set; }
+
+    /// <summary>
+    /// The generated JSON code for the types that a trimmed or Native AOT program stores as JSON. Grid replaces the context's options
+    /// with its own, so that the bytes are the same as in other programs. All clients of a process share their contexts. A program
+    /// that isn't trimmed uses reflection instead.
+    /// </summary>
+    public JsonSerializerContext? JsonContext { get; set; }
 
     /// <summary>
     /// Whether to refuse work that would lose data: a value that would not be read back as it is, or a stored member that this process's

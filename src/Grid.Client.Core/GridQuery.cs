@@ -1,7 +1,9 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using Grid.Client.Queries;
 using Grid.Client.Queries.Linq;
+using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client;
@@ -13,6 +15,8 @@ namespace Grid.Client;
 /// Each method throws <see cref="NotSupportedException"/> for an expression that the shards cannot evaluate. Strings compare by their
 /// ordinal values. To run operators in the client, call <see cref="QueryResults{T}.AsAsyncEnumerable"/> first.
 /// </remarks>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 public sealed class GridQuery<TKey, TValue> : QueryResults<TValue>
     where TKey : notnull
 {

@@ -1,7 +1,9 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Text.Json;
 using Grid.Client.Queries;
 using Grid.Client.Queries.Linq;
+using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client;
@@ -16,6 +18,8 @@ public static class GridQueryExtensions
     /// <param name="json">The options that name the stored members. Pass them only if the keyspace has a custom serializer.</param>
     /// <param name="options">The options of each request. The timeout applies to each request, not to the whole query.</param>
     /// <exception cref="NotSupportedException">The values are not stored as JSON.</exception>
+    [RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+    [RequiresDynamicCode(ReflectionSupport.QueryReason)]
     public static GridQuery<TKey, TValue> Query<TKey, TValue>(
         this IKeyspace<TKey, TValue> keyspace, JsonSerializerOptions? json = null, CallOptions options = default)
         where TKey : notnull
@@ -40,6 +44,8 @@ public static class GridQueryExtensions
     /// <param name="json">The options that name the stored members. Pass them only if the keyspace has a custom serializer.</param>
     /// <param name="cancellationToken">Stops waiting. The index is still built.</param>
     /// <exception cref="NotSupportedException">A member cannot be indexed, or the values are not stored as JSON.</exception>
+    [RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+    [RequiresDynamicCode(ReflectionSupport.QueryReason)]
     public static ValueTask<KeyspaceIndex> CreateIndexAsync<TKey, TValue, TMembers>(
         this IKeyspace<TKey, TValue> keyspace,
         Expression<Func<TValue, TMembers>> members,
@@ -71,6 +77,8 @@ public static class GridQueryExtensions
     /// </param>
     /// <exception cref="GridDuplicateException">Existing entries have duplicates. The index remains as a plain index.</exception>
     /// <exception cref="NotSupportedException">A member cannot be indexed, or the values are not stored as JSON.</exception>
+    [RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+    [RequiresDynamicCode(ReflectionSupport.QueryReason)]
     public static ValueTask<KeyspaceIndex> CreateUniqueIndexAsync<TKey, TValue, TMembers>(
         this IKeyspace<TKey, TValue> keyspace,
         Expression<Func<TValue, TMembers>> members,
@@ -112,6 +120,8 @@ public static class GridQueryExtensions
         return new KeyspaceIndexes(keyspace.Bytes).ListAsync(cancellationToken);
     }
 
+    [RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+    [RequiresDynamicCode(ReflectionSupport.QueryReason)]
     private static IndexDefinition Translate<TKey, TValue>(
         IKeyspace<TKey, TValue> keyspace, LambdaExpression members, JsonSerializerOptions? json)
         where TKey : notnull

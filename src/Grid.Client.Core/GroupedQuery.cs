@@ -1,11 +1,15 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using Grid.Client.Queries;
+using Grid.Client.Serialization;
 
 namespace Grid.Client;
 
 /// <summary>The groups of a query, whose aggregates the shards compute. Instances are immutable and thread-safe.</summary>
 /// <typeparam name="TGroupKey">The type of a group's key.</typeparam>
 /// <typeparam name="TValue">The type of the values.</typeparam>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 public sealed class GroupedQuery<TGroupKey, TValue>
 {
     private readonly QuerySource _source;

@@ -1,4 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
+using Grid.Client.Serialization;
 
 namespace Grid.Client;
 
@@ -6,6 +8,8 @@ namespace Grid.Client;
 /// <typeparam name="TGroupKey">The type of a group's key.</typeparam>
 /// <typeparam name="T">The type of a result.</typeparam>
 /// <remarks><see cref="Select"/> computes aggregates at the shards. Enumerating the groups themselves reads every result.</remarks>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 public sealed class GroupedResults<TGroupKey, T> : IAsyncEnumerable<IGrouping<TGroupKey, T>>
 {
     private readonly GroupedQuery<TGroupKey, T> _query;

@@ -1,7 +1,9 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Text.Json;
 using Grid.Client.Keyspaces;
 using Grid.Client.Queries;
+using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client;
@@ -14,6 +16,8 @@ namespace Grid.Client;
 /// shards, and throw <see cref="NotSupportedException"/> for an expression that the shards cannot evaluate. Strings compare by their
 /// ordinal values.
 /// </remarks>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 public partial class QueryResults<T> : IAsyncEnumerable<T>
 {
     private const int MaxPageSize = 100_000;

@@ -68,6 +68,7 @@ internal static partial class GridFactory
         dispatcher.Outages.IsOptional = options.Optional;
         dispatcher.Outages.OnChanged = logger is null ? null : cause => LogOutage(logger, cause);
         KeyspaceSettingsCalls settings = new(carrier.Control, options.Timeout) { Outages = dispatcher.Outages };
+        JsonContexts.Shared.Add(options.JsonContext);
         NearCache? near = options.MaxNearCacheBytes > 0 ? new NearCache(dispatcher) : null;
         return new GridClient(dispatcher, options.Serializer ?? CreateSerializer(options, services), carrier.Transport, settings)
         {

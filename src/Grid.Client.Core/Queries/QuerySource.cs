@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -12,6 +13,8 @@ using Grid.Formats.Queries;
 namespace Grid.Client.Queries;
 
 /// <summary>The keyspace of a query, and the options of its requests.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal class QuerySource(IKeyspace bytes, CallOptions options)
 {
     public IKeyspace Bytes { get; } = bytes;
@@ -75,6 +78,8 @@ internal class QuerySource(IKeyspace bytes, CallOptions options)
 }
 
 /// <summary>A typed keyspace that can be queried, with the means to convert its rows.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed class QuerySource<TKey, TValue> : QuerySource
     where TKey : notnull
 {

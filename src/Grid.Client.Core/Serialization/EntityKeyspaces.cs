@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -13,13 +14,19 @@ internal sealed class EntityKeyspaces(Dictionary<string, string[]>? ignoredColum
 {
     private readonly ConcurrentDictionary<(string Keyspace, Type Type), object> _forms = new();
 
+    public static NotSupportedException RefuseWithoutReflection() =>
+        ReflectionSupport.Refuse("An entity of EF Core", "Publish this client without trimming.");
+
     public bool Contains(string keyspace) => ignoredColumns?.ContainsKey(keyspace) is true;
 
     /// <summary>Returns the form of a keyspace's values, given that of other keyspaces.</summary>
     public Form<T> FormOf<T>(string keyspace, Form<T> standard) => Contains(keyspace)
-        ? (Form<T>)_forms.GetOrAdd((keyspace, typeof(T)), _ => CreateForm<T>(ignoredColumns![keyspace]) ?? standard)
+        ? (Form<T>)_forms.GetOrAdd((keyspace, typeof(T)), _ =>
+            ReflectionSupport.IsEnabled ? CreateForm<T>(ignoredColumns![keyspace]) ?? standard : throw RefuseWithoutReflection())
         : standard;
 
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private static JsonForm<T>? CreateForm<T>(string[] columns)
     {
         if (JsonSettings.Options.GetTypeInfo<T>() is not { Kind: JsonTypeInfoKind.Object } plain || JsonLosses.Find(plain) is not null)
@@ -37,6 +44,8 @@ internal sealed class EntityKeyspaces(Dictionary<string, string[]>? ignoredColum
     }
 
     /// <returns>Whether the contract now writes every member.</returns>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private static bool Extend(JsonTypeInfo type, string[] columns)
     {
         bool writesAll = true;
@@ -57,6 +66,8 @@ internal sealed class EntityKeyspaces(Dictionary<string, string[]>? ignoredColum
         return writesAll;
     }
 
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private static JsonPropertyInfo Include(JsonTypeInfo type, PropertyInfo member, string name)
     {
         JsonPropertyInfo property = type.CreateJsonPropertyInfo(member.PropertyType, name);

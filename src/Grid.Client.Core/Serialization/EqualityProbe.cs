@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
 using Grid.Client.Serialization.RoundTrips;
@@ -8,6 +9,8 @@ namespace Grid.Client.Serialization;
 /// <remarks>It can miss such a pair, but finds only keys that the serializer has created. Not thread-safe.</remarks>
 /// <param name="serialized">Copies a variant, so that the type's constructor validates and converts it.</param>
 /// <param name="normalize">Returns the normalized bytes of a key.</param>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
+[RequiresDynamicCode(ReflectionSupport.Reason)]
 internal sealed class EqualityProbe<T>(Form<T> serialized, Func<T, byte[]> normalize)
 {
     private const int MaxParts = 256;

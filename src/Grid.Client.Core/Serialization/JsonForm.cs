@@ -69,7 +69,11 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
     public static JsonTypeInfo<T> ExamineForReading(ReadOnlySpan<byte> source)
     {
         JsonTypeInfo<T> type = JsonSettings.Options.GetTypeInfo<T>();
-        if (source.StartsWith(JsonSettings.EntityPrefix) && JsonLosses.Find(type) is { } loss)
+        if (!source.StartsWith(JsonSettings.EntityPrefix))
+            return type;
+        if (!ReflectionSupport.IsEnabled)
+            throw EntityKeyspaces.RefuseWithoutReflection();
+        if (JsonLosses.Find(type) is { } loss)
             throw new NotSupportedException($"{loss} would be lost. For an entity of EF Core, call AddGridEntityClient in this client.");
         return type;
     }
@@ -136,7 +140,7 @@ internal static class JsonSettings
     public static JsonSerializerOptions Guarded { get; } = Make((Action<JsonTypeInfo>)JsonHooks.Install + KnownMembers.GuardArguments);
 
     /// <summary>Detects the losses of <see cref="Options"/>.</summary>
-    public static RoundTripCheck Check { get; } = new(StoredFormat.Json);
+    public static RoundTripCheck Check { get; } = new(StoredFormat.Json) { Options = Options };
 
     /// <summary>Begins an object that the default contract of its type cannot restore. Other JSON readers see only white space.</summary>
     public static ReadOnlySpan<byte> EntityPrefix => "\t{"u8;
@@ -156,7 +160,9 @@ internal static class JsonSettings
             IncludeFields = true,
             NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
             Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { modifier } },
+            TypeInfoResolver = ReflectionSupport.IsEnabled
+                ? new DefaultJsonTypeInfoResolver { Modifiers = { modifier } }
+                : JsonContexts.Shared.WithAddedModifier(modifier),
         };
         options.MakeReadOnly();
         return options;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -6,6 +7,7 @@ using Grid.Client.Serialization.RoundTrips;
 namespace Grid.Client.Serialization;
 
 /// <summary>Finds the members of a type that its JSON contract may not restore, whatever their values.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
 internal static class JsonLosses
 {
     /// <summary>Returns the name of the first member or type that may be lost, or null if there is none.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Serialization.RoundTrips;
@@ -5,6 +6,8 @@ using Grid.Client.Serialization.RoundTrips;
 namespace Grid.Client.Serialization;
 
 /// <summary>The JSON contracts of normalized keys. They sort the members, and omit computed ones, nulls and declared defaults.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
+[RequiresDynamicCode(ReflectionSupport.Reason)]
 internal static class KeyContracts
 {
     private static readonly JsonSerializerOptions Options = CreateOptions();

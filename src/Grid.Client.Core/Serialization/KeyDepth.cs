@@ -1,9 +1,12 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
 namespace Grid.Client.Serialization;
 
 /// <summary>Measures a key before its equality or a serializer visits it, because those recurse without a limit.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
+[RequiresDynamicCode(ReflectionSupport.Reason)]
 internal static class KeyDepth
 {
     /// <summary>The deepest key that is accepted if it is already normal.</summary>

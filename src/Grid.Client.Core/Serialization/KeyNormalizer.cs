@@ -1,6 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace Grid.Client.Serialization;
 
 /// <summary>Maps keys that are equal, but that a serializer would distinguish, to one normal key. Thread-safe.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
+[RequiresDynamicCode(ReflectionSupport.Reason)]
 internal static class KeyNormalizer<T>
 {
     /// <summary>Returns whether a key or an element of this type is normal.</summary>

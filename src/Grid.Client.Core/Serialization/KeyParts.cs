@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -9,6 +10,8 @@ namespace Grid.Client.Serialization;
 
 /// <summary>Visits the parts of tuples, arrays, lists and an application's types. Other types of .NET and Orleans are opaque.</summary>
 /// <remarks>The normal values are part of the data format, and never change.</remarks>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
+[RequiresDynamicCode(ReflectionSupport.Reason)]
 internal sealed class KeyParts
 {
     /// <summary>The number of levels that <see cref="Copy"/> normalizes.</summary>
@@ -81,7 +84,7 @@ internal sealed class KeyParts
                 return Expression.OrElse(isNull, CheckPart(Expression.Property(part, "Value")));
             }
 
-            if (CheckOf(part.Type) is { } check)
+            if (NormalScalars.CheckOf(part.Type) is { } check)
                 return Expression.Call(check, part);
             if (IsOtherCollection(part.Type))
                 return Expression.Constant(false);
@@ -97,17 +100,7 @@ internal sealed class KeyParts
     public static object? Copy(object? value, int depth) => value switch
     {
         null => null,
-        string text => IsUnicode(text) ? new string(text) : throw new NotSupportedException(
-            "a string in the key has an unpaired surrogate, so different keys could share an entry. Pass valid UTF-16 text."),
-        DateTime time => DateTime.SpecifyKind(time, DateTimeKind.Utc),
-        DateTimeOffset time => time.ToUniversalTime(),
-        decimal number => WithoutTrailingZeros(number),
-        double number => Normalize(number),
-        float number => Normalize(number),
-        Half number => Normalize(number),
-        Uri address => IsNormal(address) ? address : throw new NotSupportedException(
-            "a Uri in the key has another spelling than its equality compares, so an equal key could address another entry. Create it " +
-            "from GetComponents(UriComponents.HttpRequestUrl, UriFormat.SafeUnescaped), or use a string."),
+        _ when NormalScalars.Copy(value) is { } scalar => scalar,
         _ when IsOtherCollection(value.GetType()) => throw new NotSupportedException(
             $"a {value.GetType().Name} in a key has no normal form. Use an array or a List, and sort it if its order doesn't matter."),
         _ when depth == MaxDepth || IsOpaque(value.GetType()) => value,
@@ -142,13 +135,13 @@ internal sealed class KeyParts
     {
         // There is only one empty string, so its bytes never vary.
         if (value is string text)
-            return text.Length == 0 || (IsUnicode(text) && IsFirst(text));
+            return text.Length == 0 || (NormalScalars.IsUnicode(text) && IsFirst(text));
         if (value is null)
             return true;
         if (_depth > KeyDepth.Max || ++_visits > KeyDepth.MaxParts)
             return false;
-        if (IsOpaque(value.GetType()) && CheckOf(value.GetType()) is null)
-            return !IsOtherCollection(value.GetType()) && (value is not Uri address || IsNormal(address)) && IsFirst(value);
+        if (IsOpaque(value.GetType()) && NormalScalars.CheckOf(value.GetType()) is null)
+            return !IsOtherCollection(value.GetType()) && (value is not Uri url || NormalScalars.IsNormal(url)) && IsFirst(value);
         _depth++;
         bool isNormal = IsFirst(value) && Checks.GetOrAdd(value.GetType(), Compile<object>)(value, this);
         _depth--;
@@ -177,60 +170,7 @@ internal sealed class KeyParts
 
     private static bool IsOpaque(Type type) => !type.IsArray && FieldsOf(type).Length == 0;
 
-    /// <summary>Serializers replace every unpaired surrogate with the same character.</summary>
-    private static bool IsUnicode(ReadOnlySpan<char> text)
-    {
-        while (text.IndexOfAnyInRange('\uD800', '\uDFFF') is >= 0 and int first)
-        {
-            if (!char.IsHighSurrogate(text[first]) || first + 1 == text.Length || !char.IsLowSurrogate(text[first + 1]))
-                return false;
-            text = text[(first + 2)..];
-        }
-
-        return true;
-    }
-
     private static bool IsVisited(FieldInfo field) => !field.FieldType.IsPointer && !field.FieldType.IsFunctionPointer;
-
-    private static MethodInfo? CheckOf(Type type) =>
-        type == typeof(DateTime) ? new Func<DateTime, bool>(IsNormal).Method
-        : type == typeof(DateTimeOffset) ? new Func<DateTimeOffset, bool>(IsNormal).Method
-        : type == typeof(decimal) ? new Func<decimal, bool>(IsNormal).Method
-        : type == typeof(double) ? new Func<double, bool>(IsNormal).Method
-        : type == typeof(float) ? new Func<float, bool>(IsNormal).Method
-        : type == typeof(Half) ? new Func<Half, bool>(IsNormal).Method
-        : null;
-
-    /// <summary>The equality of a URI ignores its fragment, its user, and the case of its host or of a file's path.</summary>
-    private static bool IsNormal(Uri address) => !address.IsAbsoluteUri
-        || (!address.IsFile && address.OriginalString == address.GetComponents(UriComponents.HttpRequestUrl, UriFormat.SafeUnescaped));
-
-    private static bool IsNormal(DateTime time) => time.Kind == DateTimeKind.Utc;
-
-    private static bool IsNormal(DateTimeOffset time) => time.Offset == TimeSpan.Zero;
-
-    private static bool IsNormal(decimal number) =>
-        WithoutTrailingZeros(number) is var normal && normal.Scale == number.Scale
-        && decimal.IsNegative(normal) == decimal.IsNegative(number);
-
-    private static bool IsNormal(double number) =>
-        BitConverter.DoubleToInt64Bits(number) == BitConverter.DoubleToInt64Bits(Normalize(number));
-
-    private static bool IsNormal(float number) =>
-        BitConverter.SingleToInt32Bits(number) == BitConverter.SingleToInt32Bits(Normalize(number));
-
-    private static bool IsNormal(Half number) => BitConverter.HalfToInt16Bits(number) == BitConverter.HalfToInt16Bits(Normalize(number));
-
-    private static TNumber Normalize<TNumber>(TNumber number)
-        where TNumber : System.Numerics.IFloatingPointIeee754<TNumber> =>
-        TNumber.IsNaN(number) ? TNumber.NaN : TNumber.IsZero(number) ? TNumber.Zero : number;
-
-    private static decimal WithoutTrailingZeros(decimal number)
-    {
-        while (number.Scale > 0 && decimal.Round(number, number.Scale - 1) is var shorter && shorter == number)
-            number = shorter;
-        return number == 0 ? decimal.Zero : number;
-    }
 
     private static Array CopyElements(Array array, int depth)
     {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Numerics;
 using System.Reflection;
@@ -39,10 +40,12 @@ internal sealed record KeyRisks(string? Json, string? Binary, string? Other)
     public bool IsNone { get; } = Json is null && Binary is null && Other is null;
 
     /// <summary>Returns the risks of the values that have exactly this type.</summary>
-    public static KeyRisks Of(Type type) => Known.GetOrAdd(type, static type => new(
-        new Search(Format.Json).Visit(type, depth: 0),
-        new Search(Format.Binary).Visit(type, depth: 0),
-        new Search(Format.Other).Visit(type, depth: 0)));
+    public static KeyRisks Of(Type type) => Known.GetOrAdd(type, static type => ReflectionSupport.IsEnabled
+        ? new(
+            new Search(Format.Json).Visit(type, depth: 0),
+            new Search(Format.Binary).Visit(type, depth: 0),
+            new Search(Format.Other).Visit(type, depth: 0))
+        : WithoutReflection(Nullable.GetUnderlyingType(type) ?? type));
 
     /// <summary>Returns whether a type of a library has only one representation of each value.</summary>
     public static bool IsExact(Type type) =>
@@ -50,6 +53,7 @@ internal sealed record KeyRisks(string? Json, string? Binary, string? Other)
         || type is { Namespace: "Orleans.Runtime", Name: "GrainId" or "GrainType" or "IdSpan" };
 
     /// <summary>Returns whether a type has an <c>Equals</c> that no compiler has generated, which can ignore a difference.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
     public static bool HasOwnEquality(Type type)
     {
         if (type == typeof(object) || type == typeof(ValueType) || TypeFacts.IsTuple(type) || IsGenerated(type))
@@ -63,6 +67,23 @@ internal sealed record KeyRisks(string? Json, string? Binary, string? Other)
             method.IsVirtual && method.GetParameters().Length == 1 && method.Name.Split('.')[^1] == nameof(Equals);
     }
 
+    private static KeyRisks WithoutReflection(Type type)
+    {
+        string? risk = IsExact(type) ? null
+            : NormalScalars.IsScalar(type) ? DescribeLibraryType(type)
+            : $"a trimmed or Native AOT program cannot inspect {type.Name}, which can therefore have only KeyEncoding.Serialized";
+        return new(risk, risk, risk);
+    }
+
+    private static string DescribeLibraryType(Type type) =>
+        type == typeof(DateTime) ? "a DateTime is stored with its Kind"
+        : type == typeof(DateTimeOffset) ? "a DateTimeOffset is stored with its offset"
+        : type == typeof(decimal) ? "a decimal is stored with its trailing zeros"
+        : type == typeof(double) || type == typeof(float) || type == typeof(Half) ? $"{type.Name} has a negative zero"
+        : $"the equality of a part of type {type.Name} can ignore a difference";
+
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private sealed class Search(Format format)
     {
         private readonly HashSet<Type> _references = [];
@@ -82,7 +103,9 @@ internal sealed record KeyRisks(string? Json, string? Binary, string? Other)
                 return Visit(element, depth + 1) ?? (format == Format.Binary ? Visit(element, depth + 1) : null);
             if (TypeFacts.IsTuple(type))
                 return VisitFields(type, depth);
-            if (!KeyParts.IsCustom(type) || KeyParts.IsOtherCollection(type))
+            if (KeyParts.IsOtherCollection(type))
+                return $"the order of the elements of {type.Name} can vary";
+            if (!KeyParts.IsCustom(type))
                 return DescribeLibraryType(type);
             if (HasOwnEquality(type))
                 return $"{type.Name} has its own Equals, which can ignore a difference";
@@ -90,14 +113,6 @@ internal sealed record KeyRisks(string? Json, string? Binary, string? Other)
                 ? VisitContract(contract, depth)
                 : VisitFields(type, depth) ?? (depth > 0 && HasDerivedTypes(type) ? $"{type.Name} has derived types" : null);
         }
-
-        private static string DescribeLibraryType(Type type) =>
-            type == typeof(DateTime) ? "a DateTime is stored with its Kind"
-            : type == typeof(DateTimeOffset) ? "a DateTimeOffset is stored with its offset"
-            : type == typeof(decimal) ? "a decimal is stored with its trailing zeros"
-            : type == typeof(double) || type == typeof(float) || type == typeof(Half) ? $"{type.Name} has a negative zero"
-            : KeyParts.IsOtherCollection(type) ? $"the order of the elements of {type.Name} can vary"
-            : $"the equality of a part of type {type.Name} can ignore a difference";
 
         private static JsonTypeInfo? FindContract(Type type)
         {

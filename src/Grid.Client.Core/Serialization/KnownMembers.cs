@@ -16,9 +16,9 @@ namespace Grid.Client.Serialization;
 /// <param name="IsId">Whether it has <c>[Key]</c> or, if no member does, is named <c>Id</c>.</param>
 internal sealed record KnownMember(JsonPropertyInfo Member, bool IsRead, bool IsId)
 {
-    /// <summary>Whether it is written and has its own state, but deserialization doesn't set it.</summary>
+    /// <summary>Whether it is written and may have its own state, but deserialization doesn't set it.</summary>
     public bool IsIgnoredState { get; } = !IsRead && Member.Get is not null && Member.AttributeProvider is MemberInfo declaration
-        && TypeFacts.BackingFieldOf(declaration.DeclaringType!, declaration.Name) is not null;
+        && (!ReflectionSupport.IsEnabled || TypeFacts.BackingFieldOf(declaration.DeclaringType!, declaration.Name) is not null);
 
     public ulong NameHash { get; } = XxHash3.HashToUInt64(MemoryMarshal.AsBytes(Member.Name.AsSpan()));
 
@@ -80,6 +80,8 @@ internal static class KnownMembers
     {
         if (member is not { IsExtensionData: false, Get: not null, ShouldSerialize: null, AttributeProvider: MemberInfo declaration })
             return false;
+        if (!ReflectionSupport.IsEnabled)
+            return member.AssociatedParameter is { HasDefaultValue: false, IsNullable: false, IsMemberInitializer: false };
         ParameterInfo? parameter = member.AssociatedParameter?.AttributeProvider as ParameterInfo
             ?? (member.DeclaringType.IsValueType ? TypeFacts.ParameterOf(member.DeclaringType, declaration.Name) : null);
         return parameter is not null && TypeFacts.IsRequired(parameter);

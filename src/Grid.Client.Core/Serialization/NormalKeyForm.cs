@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Grid.Client.Serialization;
@@ -12,19 +13,21 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) 
     /// <summary>The number of keys that are probed if each of them lacks a part.</summary>
     private const int MaxProbes = 256;
 
-    private static readonly JsonTypeInfo<T>? Contract = KeyContracts.Find<T>();
+    private static readonly JsonTypeInfo<T>? Contract = ReflectionSupport.IsEnabled ? KeyContracts.Find<T>() : null;
     private static readonly JsonForm<T>? Json = Contract is null ? null : new JsonForm<T>(Contract);
 
     /// <summary>The contract of the declared type would write only the inherited members.</summary>
     private static readonly bool RefusesDerivedTypes =
         !typeof(T).IsSealed && Contract is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null };
 
+    private static readonly bool IsScalar = NormalScalars.IsScalar(typeof(T));
+
     private static int _probesLeft = MaxProbes;
 
     /// <summary>A member in which equal keys of the type can differ, or null if none is known.</summary>
     private static volatile string? _ignored;
 
-    private volatile bool _isVerified = !KeyContracts.HasCustomPart(typeof(T));
+    private volatile bool _isVerified = !ReflectionSupport.IsEnabled || !KeyContracts.HasCustomPart(typeof(T));
 
     /// <summary>The form of hash fields and the members of sets, which are always JSON.</summary>
     public static NormalKeyForm<T> Members { get; } = new(JsonForm<T>.Shared, static () => false);
@@ -32,12 +35,22 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) 
     /// <summary>An empty hash tag. Without it, the text before the end of a nested object would select the shard.</summary>
     private static ReadOnlySpan<byte> JsonPrefix => "{}"u8;
 
+    /// <summary>The form in a trimmed program. The format of a key with parts depends on fields, which trimming can hide.</summary>
+    private Form<T> Scalars => IsScalar ? serialized : throw ReflectionSupport.Refuse(
+        $"Normalizing a {typeof(T).Name}", "Use a string, a number or a time, or declare KeyEncoding.Serialized for a new keyspace.");
+
     public override void Write(T value, IBufferWriter<byte> destination)
     {
         if (hasStore())
             throw new NotSupportedException("A keyspace with a backing store cannot have KeyEncoding.Normalized.");
         if (value is null)
             throw new ArgumentNullException(nameof(value), "A key cannot be null.");
+        if (!ReflectionSupport.IsEnabled)
+        {
+            Scalars.WriteExact((T)(NormalScalars.Copy(value) ?? value), destination);
+            return;
+        }
+
         T normal = Normalize(value);
         if (Volatile.Read(ref _probesLeft) > 0)
             Probe(normal);
@@ -52,13 +65,18 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) 
     }
 
     public override T Read(ReadOnlySpan<byte> source) =>
-        Json is null ? serialized.Read(source)
+        !ReflectionSupport.IsEnabled ? Scalars.Read(source)
+        : Json is null ? serialized.Read(source)
         : source.Length > JsonPrefix.Length && source.StartsWith(JsonPrefix) ? Json.Read(source[JsonPrefix.Length..])
         : throw new FormatException(
             "The key or member is not normalized. Call MigrateKeysAsync or MigrateMembersAsync, or declare KeyEncoding.Serialized.");
 
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private T Normalize(T key) => KeyNormalizer<T>.Normalize(key, tracksReferences: Json is null && serialized is not JsonForm<T>);
 
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private void Probe(T key)
     {
         EqualityProbe<T> probe = new(serialized, variant =>
@@ -74,6 +92,8 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) 
         Volatile.Write(ref _probesLeft, probe.IsComplete || _ignored is not null ? 0 : _probesLeft - 1);
     }
 
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private void WriteNormal(T key, IBufferWriter<byte> destination)
     {
         if (Json is null)
@@ -91,6 +111,8 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) 
     }
 
     /// <summary>A member that neither format stores would otherwise switch a key from JSON to its codec, and hide its entries.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private void Verify(T key)
     {
         byte[] bytes = serialized.Encode(key);

@@ -11,8 +11,7 @@ namespace Grid.Client.TypeChanges;
 internal static class UnknownMembers
 {
     /// <summary>Each object has one more member, whose value is the index of its node.</summary>
-    private static readonly JsonSerializerOptions Numbered =
-        new(JsonSettings.Options) { TypeInfoResolver = JsonSettings.Options.TypeInfoResolver!.WithAddedModifier(AddNumber) };
+    private static readonly JsonSerializerOptions Numbered = CreateNumbered();
 
     [ThreadStatic]
     private static ValueTree? _reading;
@@ -43,7 +42,7 @@ internal static class UnknownMembers
         _reading = tree;
         try
         {
-            return JsonSerializer.Deserialize<T>(numbered.WrittenSpan, Numbered)!;
+            return JsonSerializer.Deserialize(numbered.WrittenSpan, Numbered.GetTypeInfo<T>())!;
         }
         finally
         {
@@ -75,12 +74,26 @@ internal static class UnknownMembers
         output.Write(tree.Json.AsSpan(copied..));
     }
 
+    private static JsonSerializerOptions CreateNumbered()
+    {
+        JsonSerializerOptions options = new(JsonSettings.Options);
+        options.TypeInfoResolver = options.TypeInfoResolver!.WithAddedModifier(AddNumber);
+        options.MakeReadOnly();
+        return options;
+    }
+
     private static void AddNumber(JsonTypeInfo contract)
     {
         if (contract.Kind != JsonTypeInfoKind.Object || JsonHooks.IsWrapper(contract))
             return;
-        JsonPropertyInfo number = contract.CreateJsonPropertyInfo(typeof(int), "\0");
-        number.Set = static (instance, index) => _reading!.Nodes.ElementAtOrDefault((int)index!)?.Instance = instance;
-        contract.Properties.Add(number);
+        contract.Properties.Add(JsonMetadataServices.CreatePropertyInfo(contract.Options, new JsonPropertyInfoValues<int>
+        {
+            DeclaringType = contract.Type,
+            IsProperty = true,
+            IsPublic = true,
+            PropertyName = "\0",
+            JsonPropertyName = "\0",
+            Setter = static (instance, index) => _reading!.Nodes.ElementAtOrDefault(index)?.Instance = instance,
+        }));
     }
 }

@@ -18,8 +18,6 @@ internal abstract class Sample
 
     public static Sample Of<T>(T value) => new Typed<T>(value);
 
-    public static Sample Of(Type type, object? value) => (Sample)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(type), [value])!;
-
     public abstract byte[] Write(IGridSerializer serializer, Role role);
 
     public abstract Sample Read(IGridSerializer serializer, Role role, byte[] bytes);

@@ -1,8 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Linq.Expressions;
 using System.Reflection;
 using System.Text;
 using Grid.Client.Queries.Model;
+using Grid.Client.Serialization;
 using Grid.Formats.Binary;
 using Grid.Formats.Queries;
 
@@ -12,6 +14,8 @@ namespace Grid.Client.Queries.Linq;
 /// <param name="translator">The translator of an entry.</param>
 /// <param name="element">The element of a group.</param>
 /// <param name="order">The order of the query, which is that of each group's elements.</param>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed class Aggregation(Translator translator, Expression element, IReadOnlyList<QueryOrder> order) : ExpressionVisitor
 {
     private readonly ParameterExpression _computed = Expression.Parameter(typeof(QueryGroup));

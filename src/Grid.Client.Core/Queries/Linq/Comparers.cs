@@ -1,14 +1,18 @@
 using System.Collections;
 using System.Collections.Immutable;
 using System.Collections.ObjectModel;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Grid.Client.Queries.Model;
+using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Linq;
 
 /// <summary>Recognizes the comparers and collections whose comparisons the shards can reproduce.</summary>
 /// <remarks>Each method returns false for the default or ordinal comparison, true for one that ignores case, and null for any other.</remarks>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal static class Comparers
 {
     private static readonly HashSet<Type> Lists =

@@ -1,12 +1,16 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Grid.Client.Queries.Model;
+using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries.Linq;
 
 /// <summary>Translates equality and order. A comparison with a constant becomes a test of an ordered key, which an index can serve.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal static class Comparisons
 {
     private static readonly byte[] ZeroKey = OrderedKey.Of(QueryValue.Of(0L));

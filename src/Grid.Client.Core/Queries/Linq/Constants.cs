@@ -1,10 +1,14 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Reflection;
 using System.Security.Cryptography;
+using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Linq;
 
 /// <summary>Finds and evaluates the parts of a query's expressions that do not depend on the entry.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal static class Constants
 {
     /// <summary>Returns whether an expression has a node that matches.</summary>

@@ -1,12 +1,16 @@
 using System.Collections;
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using Grid.Client.Queries.Model;
+using Grid.Client.Serialization;
 using Grid.Formats.Binary;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries.Linq;
 
 /// <summary>Translates the selector of an index to its definition.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal static class IndexColumns
 {
     /// <exception cref="NotSupportedException">The selector cannot be indexed.</exception>

@@ -1,11 +1,15 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Grid.Client.Queries.Model;
+using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Linq;
 
 /// <summary>Applies a lambda to an expression, and replaces each member of an object that the expression creates with its value.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed class Inliner(ParameterExpression parameter, Expression argument) : ExpressionVisitor
 {
     /// <exception cref="NotSupportedException">The function is not a lambda with one parameter, or the result is too large.</exception>

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using Grid.Client.Queries.Model;
+using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries.Linq;
@@ -9,6 +11,8 @@ namespace Grid.Client.Queries.Linq;
 /// <param name="Inner">The translator of the innermost element.</param>
 /// <param name="Levels">The loops from the outside in, each with its source and its filter so far.</param>
 /// <param name="Sequence">The operators that apply to the innermost element.</param>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed record Loops(Translator Inner, ImmutableList<Term> Levels, Sequence Sequence)
 {
     private static readonly byte[][] MetadataNames = [OrderedKey.Of(QueryValue.Of("$id")), OrderedKey.Of(QueryValue.Of("$type"))];

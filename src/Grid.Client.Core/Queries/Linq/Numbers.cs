@@ -1,10 +1,14 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using Grid.Client.Queries.Model;
+using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries.Linq;
 
 /// <summary>Translates arithmetic, numeric conversions and flags. Each method returns null for an expression of another kind.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal static class Numbers
 {
     private static readonly (decimal Min, decimal Max)[] IntegerRanges =

@@ -1,5 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using Grid.Client.Queries.Model;
+using Grid.Client.Serialization;
 using Grid.Formats.Binary;
 using Grid.Formats.Queries;
 
@@ -8,6 +10,8 @@ namespace Grid.Client.Queries.Linq;
 /// <summary>
 /// Rewrites a selector so that the shards send only the members that it reads. The client then builds each result from those.
 /// </summary>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed class Projection(Translator translator) : ExpressionVisitor
 {
     private readonly ParameterExpression _values = Expression.Parameter(typeof(object?[]));

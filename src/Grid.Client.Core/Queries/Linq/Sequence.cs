@@ -1,10 +1,14 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
+using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Linq;
 
 /// <summary>A chain of LINQ operators on a list or group, as expressions on one of its elements.</summary>
 /// <param name="Element">What the chain yields for the element.</param>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed record Sequence(Expression Element)
 {
     public ImmutableList<Expression> Filters { get; init; } = [];

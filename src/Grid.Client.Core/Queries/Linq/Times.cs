@@ -1,10 +1,14 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using Grid.Client.Queries.Model;
+using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries.Linq;
 
 /// <summary>Translates dates, times and durations, mostly to arithmetic on ticks. Each method returns null for anything else.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal static class Times
 {
     private const NumberType TicksType = NumberType.Int64 | NumberType.Checked;

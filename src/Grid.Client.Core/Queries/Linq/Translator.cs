@@ -1,5 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using Grid.Client.Queries.Model;
+using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries.Linq;
@@ -9,6 +11,8 @@ namespace Grid.Client.Queries.Linq;
 /// Captured variables are evaluated once, during the translation. Where C# would throw because of a null, the term is null. Instances are
 /// immutable, and the methods that translate throw <see cref="NotSupportedException"/> for anything else.
 /// </remarks>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed class Translator
 {
     private readonly Translator? _outer;

@@ -1,7 +1,9 @@
 using System.Collections;
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
+using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Model;
 
@@ -10,6 +12,8 @@ namespace Grid.Client.Queries.Model;
 /// It deserializes objects without the member, with different values in the other members. A default that is random, comes from the clock
 /// or depends on another member shows as different results.
 /// </remarks>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed class MemberDefaults(StoredType owner)
 {
     private const int MaxSampleDepth = 2;

@@ -1,4 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Model;
 
@@ -6,6 +8,8 @@ namespace Grid.Client.Queries.Model;
 /// <param name="Property">The stored property, or null if a query cannot read the member.</param>
 /// <param name="Owners">Each type that a value can have, with its own form of the property.</param>
 /// <param name="Problem">If there is no property, a clause that says why, and what to write instead.</param>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed record MemberOwners(StoredProperty? Property, (StoredType Type, StoredProperty Property)[] Owners, string Problem = "")
 {
     public static MemberOwners Of(StoredType stored, MemberInfo member)

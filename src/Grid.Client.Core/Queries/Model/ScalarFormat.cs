@@ -1,6 +1,8 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
 using System.Text.Json;
+using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries.Model;
@@ -8,6 +10,8 @@ namespace Grid.Client.Queries.Model;
 /// <summary>How the shards read a stored type that they can compare.</summary>
 /// <param name="Type">The type as which they read it.</param>
 /// <param name="Plain">The scalar .NET type.</param>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed record ScalarFormat(FieldType Type, Type Plain)
 {
     public IReadOnlyList<KeyValuePair<string, long>> EnumNames { get; init; } = [];

@@ -1,6 +1,8 @@
 using System.Collections;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
+using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries.Model;
@@ -8,6 +10,8 @@ namespace Grid.Client.Queries.Model;
 /// <summary>A place in the JSON of an entry or of a list's element, with the value that deserialization gives it if it is missing.</summary>
 /// <param name="Stored">The type of the value.</param>
 /// <param name="Scope">0 for an entry, and n for the element of the nth enclosing loop.</param>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed record StoredMember(StoredType Stored, int Scope)
 {
     private const int MaxDefaultLength = 4096;

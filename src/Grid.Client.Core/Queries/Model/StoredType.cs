@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Text;
+using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Model;
 
@@ -40,6 +42,8 @@ internal sealed record StoredProperty(string Name, MemberInfo? Member, Lazy<Stor
 
 /// <summary>A type as one JSON serializer stores it, with the converter of the member that has it. Thread-safe.</summary>
 /// <remarks>A subclass reports what its serializer declares. Everything else is found out by running the serializer on samples.</remarks>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal abstract class StoredType
 {
     private readonly Lazy<ScalarFormat?> _scalar;

@@ -1,15 +1,19 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Grid.Client.Serialization;
 using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.Client.Queries.Model;
 
 /// <summary>A type as System.Text.Json stores it.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal sealed class SystemTextJsonType : StoredType
 {
     private static readonly ConditionalWeakTable<JsonSerializerOptions, ConcurrentDictionary<Type, StoredType>> Known =

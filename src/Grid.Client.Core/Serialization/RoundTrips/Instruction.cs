@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Reflection.Emit;
 
@@ -20,6 +21,7 @@ internal readonly record struct Instruction(OpCode Operation, int Operand, int E
 
     public bool IsSetBy(Instruction other) => other.Name == "stloc" && other.Variable == Variable;
 
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
     public static IEnumerable<Instruction> Decode(MethodBase method)
     {
         Type[]? typeArguments = method.DeclaringType?.GetGenericArguments();

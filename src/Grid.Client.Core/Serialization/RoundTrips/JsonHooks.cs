@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -16,11 +17,13 @@ internal static class JsonHooks
     public static void Install(JsonTypeInfo contract)
     {
         if (contract.Kind == JsonTypeInfoKind.Enumerable && !IsWrapper(contract) && TypeFacts.IsStack(contract.Type))
-            contract.OnDeserialized = Stacks.CreateReverser(contract.Type) + contract.OnDeserialized;
+            contract.OnDeserialized = CreateReverser(contract.Type) + contract.OnDeserialized;
         if (contract.Kind != JsonTypeInfoKind.Object || IsWrapper(contract))
             return;
         Type declared = contract.Type;
         contract.OnSerialized = (value => Observe(value, declared)) + contract.OnSerialized;
+        if (!ReflectionSupport.IsEnabled)
+            return;
         foreach (JsonPropertyInfo property in contract.Properties)
             KeepComparer(contract, property);
     }
@@ -35,9 +38,15 @@ internal static class JsonHooks
         && (property.ObjectCreationHandling ?? owner.PreferredPropertyObjectCreationHandling
             ?? owner.Options.PreferredObjectCreationHandling) == JsonObjectCreationHandling.Populate;
 
+    private static Action<object> CreateReverser(Type stack) => ReflectionSupport.IsEnabled
+        ? Stacks.CreateReverser(stack)
+        : throw ReflectionSupport.Refuse("Restoring the order of a stack", "Use a list.");
+
     private static void Observe(object value, Type contract) =>
         WrittenObjects.Add(new(value, contract, Writer is { } writer ? (int)writer.BytesCommitted + writer.BytesPending : 0));
 
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private static void KeepComparer(JsonTypeInfo owner, JsonPropertyInfo property)
     {
         bool isReplaced = property is { CustomConverter: null, IsExtensionData: false } && !IsPopulated(owner, property);

@@ -2,11 +2,14 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Collections.ObjectModel;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 
 namespace Grid.Client.Serialization.RoundTrips;
 
 /// <summary>Reads and restores the comparers of sets and dictionaries, which JSON doesn't store. Thread-safe.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
+[RequiresDynamicCode(ReflectionSupport.Reason)]
 internal static class KeyComparers
 {
     /// <summary>The description of a collection that is sorted in the default order.</summary>
@@ -66,6 +69,8 @@ internal static class KeyComparers
     }
 
     /// <summary>A read-only view, which has the comparer of the collection in its protected property.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private sealed class Wrapper(PropertyInfo inner) : Accessor
     {
         public override object? Describe(object collection) => KeyComparers.Describe(inner.GetValue(collection)!);
@@ -73,6 +78,8 @@ internal static class KeyComparers
         public override object? Copy(object elements, object model) => null;
     }
 
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private sealed class Accessor<TKey, TValue>(PropertyInfo comparer) : Accessor
     {
         private readonly bool _isOrder = comparer.PropertyType == typeof(IComparer<TKey>);

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 
 namespace Grid.Client.Serialization.RoundTrips;
@@ -8,6 +9,8 @@ namespace Grid.Client.Serialization.RoundTrips;
 /// Whether a format restores a null, a class or a comparer depends on the place, but not on the rest of the value. One equal copy therefore
 /// confirms such a <see cref="Shape"/> for all later values.
 /// </remarks>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
+[RequiresDynamicCode(ReflectionSupport.Reason)]
 internal sealed class PlainSlot(PlainTypes types, Type declared, bool isMember)
 {
     /// <summary>Ends the walk in a cycle. A deeper value may also exceed the limit of a format's reader.</summary>

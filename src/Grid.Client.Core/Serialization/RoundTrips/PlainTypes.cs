@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Collections.Concurrent;
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
@@ -12,6 +13,8 @@ namespace Grid.Client.Serialization.RoundTrips;
 /// Recognizes the types whose deserialization only assigns what was written: it runs none of the application's logic, and omits no
 /// member. Any doubt makes a type not plain, which costs only time. Thread-safe.
 /// </summary>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
+[RequiresDynamicCode(ReflectionSupport.Reason)]
 internal sealed class PlainTypes(StoredFormat format)
 {
     private static readonly Type[] Scalars =

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using System.Text.Json;
 
 namespace Grid.Client.Serialization.RoundTrips;
 
@@ -14,11 +16,17 @@ internal sealed class RoundTripCheck(StoredFormat format)
 
     private readonly ConcurrentDictionary<Type, TypeState> _states = HotReload.CreateCache<TypeState>();
     private readonly ConcurrentDictionary<Type, PlainSlot> _roots = HotReload.CreateCache<PlainSlot>();
-    private readonly PlainTypes _plainTypes = new(format);
+    private PlainTypes? _plainTypes;
+
+    /// <summary>The options of a JSON format. A trimmed program has only their contracts, and checks nothing without them.</summary>
+    public JsonSerializerOptions? Options { get; init; }
 
     /// <summary>Returns whether a value with these bytes provably survives, so that it needs no copy.</summary>
     public bool IsPlain<T>(T value, ReadOnlySpan<byte> written)
     {
+        if (!ReflectionSupport.IsEnabled)
+            return false;
+
         // Half of a surrogate pair is written as U+FFFD.
         if (format.StoresAsIs is null || written.IndexOf("\uFFFD"u8) >= 0 || written.IndexOf(@"\uFFFD"u8) >= 0)
             return false;
@@ -47,6 +55,18 @@ internal sealed class RoundTripCheck(StoredFormat format)
             return $"it cannot be read back: {failure.Message.TrimEnd('.')}. Use types that the serializer can create";
         }
 
+        Difference? difference = ReflectionSupport.IsEnabled ? Compare(value, copy, written.Length, objects, write)
+            : Options is null ? null
+            : ContractComparison.Find(Options.GetTypeInfo<T>(), value, copy, written, read);
+        return difference is null ? null
+            : $"{difference.Describe(difference.Member ?? typeof(T).Name, format)}. If you cannot change that type, give " +
+                $"{difference.Outermost ?? typeof(T).Name} a converter or a surrogate, or store its data in a type of your own";
+    }
+
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
+    private Difference? Compare<T>(T value, T copy, int bytes, WrittenObject[] objects, Func<T, object> write)
+    {
         ValueComparison comparison = new(StateOf, objects);
         Difference? difference = comparison.Find(value, copy, typeof(T));
         if (difference is null && comparison.HasSkippedObjects)
@@ -56,19 +76,17 @@ internal sealed class RoundTripCheck(StoredFormat format)
             difference = comparison.FindInObjects(copies.All.ToArray());
         }
 
-        if (difference is not null)
-        {
-            return $"{difference.Describe(difference.Member ?? typeof(T).Name, format)}. If you cannot change that type, give " +
-                $"{difference.Outermost ?? typeof(T).Name} a converter or a surrogate, or store its data in a type of your own";
-        }
-
-        if (format.StoresAsIs is not null)
-            RootOf(typeof(T)).HoldsPlain(value, written.Length, confirms: true);
-        return null;
+        if (difference is null && format.StoresAsIs is not null)
+            RootOf(typeof(T)).HoldsPlain(value, bytes, confirms: true);
+        return difference;
     }
 
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private PlainSlot RootOf(Type type) =>
-        _roots.GetOrAdd(type, static (type, types) => new PlainSlot(types, type, isMember: false), _plainTypes);
+        _roots.GetOrAdd(type, static (type, types) => new PlainSlot(types, type, isMember: false), _plainTypes ??= new(format));
 
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
+    [RequiresDynamicCode(ReflectionSupport.Reason)]
     private TypeState StateOf(Type type) => _states.GetOrAdd(type, static (type, own) => new TypeState(type, own), format);
 }

@@ -1,11 +1,14 @@
 using System.Collections;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 
 namespace Grid.Client.Serialization.RoundTrips;
 
 /// <summary>Restores the order of stacks. JSON has the top element first, and a deserializer pushes that one first.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
+[RequiresDynamicCode(ReflectionSupport.Reason)]
 internal static class Stacks
 {
     /// <summary>Returns an action that reverses a deserialized stack of a type in place.</summary>

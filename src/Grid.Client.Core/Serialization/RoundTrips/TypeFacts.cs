@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
@@ -28,6 +29,7 @@ internal static class TypeFacts
     public static bool IsTuple(Type type) => type.IsAssignableTo(typeof(ITuple)) || IsGeneric(type, typeof(KeyValuePair<,>));
 
     /// <summary>Returns whether a sequence can be enumerated again without running the application's query or iterator.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
     public static bool IsMaterialized(Type type) => type.IsAssignableTo(typeof(ICollection)) || Array.Exists(
         [typeof(ICollection<>), typeof(IReadOnlyCollection<>), typeof(IImmutableStack<>), typeof(IImmutableQueue<>)],
         definition => FindInterface(type, definition) is not null);
@@ -38,15 +40,18 @@ internal static class TypeFacts
     public static bool IsGeneric(Type type, Type definition) => type.IsGenericType && type.GetGenericTypeDefinition() == definition;
 
     /// <summary>Returns the construction of a generic interface that a type is or implements, or null.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
     public static Type? FindInterface(Type type, Type definition) =>
         IsGeneric(type, definition) ? type : Array.Find(type.GetInterfaces(), one => IsGeneric(one, definition));
 
     /// <summary>Returns the element type of a sequence, or null for a string and any other type.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
     public static Type? ElementOf(Type type) => type == typeof(string) || !type.IsAssignableTo(typeof(IEnumerable))
         ? null
         : type.GetElementType() ?? FindInterface(type, typeof(IEnumerable<>))?.GenericTypeArguments[0] ?? typeof(object);
 
     /// <summary>Returns the instance fields of a type and its base types.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
     public static IEnumerable<FieldInfo> FieldsOf(Type type) =>
         type.BaseType is { } parent ? type.GetFields(Declared).Concat(FieldsOf(parent)) : [];
 
@@ -64,6 +69,7 @@ internal static class TypeFacts
         field.Name == member || NameOf(field).TrimEnd('@').Equals(member, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns the field that holds a member's value, or null if its name doesn't identify one.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
     public static FieldInfo? BackingFieldOf(Type owner, string? member) => FieldsOf(owner).FirstOrDefault(field => Backs(field, member));
 
     /// <summary>Returns whether the compiler has generated all accessors of a property.</summary>
@@ -71,6 +77,7 @@ internal static class TypeFacts
         property.GetAccessors(nonPublic: true).All(static accessor => accessor.IsDefined(typeof(CompilerGeneratedAttribute)));
 
     /// <summary>Returns the auto-property that a field backs, or null.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
     public static PropertyInfo? AutoPropertyOf(FieldInfo field) => field.DeclaringType!.GetProperties(Declared)
         .FirstOrDefault(property => field.Name == $"<{property.Name}>k__BackingField" && IsAutomatic(property));
 
@@ -83,11 +90,13 @@ internal static class TypeFacts
         || field.FieldType.IsAssignableTo(typeof(Delegate)) || field.FieldType.IsPointer || field.FieldType.IsFunctionPointer;
 
     /// <summary>Returns whether a format leaves a field out, by its own declaration or that of its property.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
     public static bool IsExcluded(FieldInfo field, StoredFormat format) => IsTransient(field) || format.Excludes(field)
         || (!field.CustomAttributes.Any(IsSerializerAttribute)
             && field.DeclaringType!.GetProperties(Declared).Any(property => Backs(field, property.Name) && format.Excludes(property)));
 
     /// <summary>Returns the parameter of a public constructor that has the name of a member, or null.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
     public static ParameterInfo? ParameterOf(Type owner, string member) => owner.GetConstructors()
         .SelectMany(static constructor => constructor.GetParameters())
         .FirstOrDefault(parameter => member.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase));
@@ -97,6 +106,7 @@ internal static class TypeFacts
         !parameter.HasDefaultValue && new NullabilityInfoContext().Create(parameter).WriteState != NullabilityState.Nullable;
 
     /// <summary>Returns the default value of a type.</summary>
+    [RequiresUnreferencedCode(ReflectionSupport.Reason)]
     public static object? DefaultOf(Type type) =>
         type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
 

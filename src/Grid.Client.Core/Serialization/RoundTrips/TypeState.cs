@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
@@ -9,6 +10,8 @@ using System.Text.Json.Nodes;
 namespace Grid.Client.Serialization.RoundTrips;
 
 /// <summary>The members that make up the state of a class, without those that the application excludes. Thread-safe.</summary>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
+[RequiresDynamicCode(ReflectionSupport.Reason)]
 internal sealed class TypeState
 {
     private readonly Type _type;

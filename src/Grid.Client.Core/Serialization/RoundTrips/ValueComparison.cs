@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -11,6 +12,8 @@ namespace Grid.Client.Serialization.RoundTrips;
 /// <remarks>It compares fields, and runs an object's getters only if its hidden fields differ.</remarks>
 /// <param name="states">Describes a class.</param>
 /// <param name="objects">The objects that the serializer has reported.</param>
+[RequiresUnreferencedCode(ReflectionSupport.Reason)]
+[RequiresDynamicCode(ReflectionSupport.Reason)]
 internal sealed class ValueComparison(Func<Type, TypeState> states, WrittenObject[] objects)
 {
     /// <summary>Deeper objects are compared later, so that a long chain doesn't overflow the stack.</summary>
