@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.Loader;
 
 namespace Grid.Testing;
 
@@ -17,6 +18,10 @@ internal static class HeapBallast
     [ModuleInitializer]
     internal static void Allocate()
     {
+        // A test can load a second copy of its assembly.
+        if (AssemblyLoadContext.GetLoadContext(typeof(HeapBallast).Assembly) != AssemblyLoadContext.Default)
+            return;
+
         // Grid's memory limits count the whole heap, so take only a small share of a small machine.
         int pinnedBytes = (int)Math.Min(MaxPinnedBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32);
         Arrays.Add(GC.AllocateUninitializedArray<byte>(pinnedBytes, pinned: true));
