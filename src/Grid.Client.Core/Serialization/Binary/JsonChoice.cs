@@ -35,9 +35,9 @@ internal static class JsonChoice
         {
             return JsonSettings.Options.GetTypeInfo(type).PolymorphismOptions;
         }
-        catch (Exception invalid) when (invalid is InvalidOperationException or NotSupportedException)
+        catch (Exception invalid) when (ReflectionSupport.IsEnabled && invalid is InvalidOperationException or NotSupportedException)
         {
-            // A write in JSON reports that the contract is invalid.
+            // A write in JSON reports that the contract is invalid. In a trimmed program, it may only be missing.
             return null;
         }
     }
