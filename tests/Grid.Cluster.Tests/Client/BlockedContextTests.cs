@@ -18,7 +18,7 @@ public sealed class BlockedContextTests(EmbeddedSilo silo) : IClassFixture<Embed
     {
         using IHost host = EmbeddedHost.Build(
             static builder => builder.Services.AddGridDistributedCache().AddGridHybridCache(),
-            [$"ConnectionStrings:grid={EmbeddedHost.GatewayOf(silo.Host)}"]);
+            [$"ConnectionStrings:grid={EmbeddedHost.GatewayOf(silo.Host)};cluster=shop"]);
         await host.StartAsync(TestContext.Current.CancellationToken);
         BlockedContext context = new();
 
