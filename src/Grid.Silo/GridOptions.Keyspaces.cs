@@ -6,7 +6,6 @@ using Grid.Client.Keyspaces;
 using Grid.Formats.Operations;
 using Grid.Replication.Log;
 using Grid.Silo.Hosting;
-using Grid.Silo.Keyspaces;
 using Grid.Storage;
 
 namespace Grid.Silo;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics.Metrics;
 using Grid.Client;
 using Grid.WorkQueues.Workers;
@@ -11,6 +12,7 @@ namespace Grid.WorkQueues;
 public static class WorkQueueExtensions
 {
     private const string LogCategory = "Grid.WorkQueues";
+    private const DynamicallyAccessedMemberTypes HandlerMembers = DynamicallyAccessedMemberTypes.PublicConstructors;
 
     /// <summary>Returns a work queue. This method sends no request, and a queue does not need to be created.</summary>
     /// <typeparam name="T">The type of the jobs' values.</typeparam>
@@ -55,7 +57,7 @@ public static class WorkQueueExtensions
     /// <param name="name">The queue's name.</param>
     /// <param name="options">The worker's options, or null for the defaults.</param>
     /// <exception cref="ArgumentException">The name or an option is invalid.</exception>
-    public static IServiceCollection AddGridWorker<T, THandler>(
+    public static IServiceCollection AddGridWorker<T, [DynamicallyAccessedMembers(HandlerMembers)] THandler>(
         this IServiceCollection services, string name, WorkerOptions? options = null)
         where THandler : class, IJobHandler<T>
     {

@@ -278,8 +278,9 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
             CompletionMessage? completion = await InvokeAsync(connection, pending, new SerializedHubMessage(request.Encodings), default)
                 .ConfigureAwait(false);
             await RespondAsync(
-                request, completion is null ? [] : [new SerializedMessage(connection.Protocol.Name, connection.Protocol.GetMessageBytes(completion))])
-                    .ConfigureAwait(false);
+                request,
+                completion is null ? [] : [new SerializedMessage(connection.Protocol.Name, connection.Protocol.GetMessageBytes(completion))])
+                .ConfigureAwait(false);
         }
         catch (Exception failure)
         {

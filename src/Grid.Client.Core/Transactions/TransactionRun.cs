@@ -48,7 +48,7 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
                 if (attempt.Conflict is null && failure is null && await WaitedForRivalsAsync(attempt).ConfigureAwait(true))
                     continue;
                 if (attempt.Conflict is null)
-                    await (failure is null ? attempt.CommitAsync(options.Durability) : attempt.ValidateAsync()).ConfigureAwait(true);
+                    await CommitOrValidateAsync(attempt, failure).ConfigureAwait(true);
                 if (attempt.Conflict is null)
                 {
                     failure?.Throw();
@@ -98,6 +98,9 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
             : throw new InvalidOperationException(
                 "The transaction's delegate completed before its operations, so nothing was written. Await them all.");
     }
+
+    private ValueTask CommitOrValidateAsync(TransactionAttempt attempt, ExceptionDispatchInfo? failure) =>
+        failure is null ? attempt.CommitAsync(options.Durability) : attempt.ValidateAsync();
 
     /// <summary>Takes a place among the rivals, and keeps it for all later attempts.</summary>
     /// <returns>True if the transaction had to wait, which has probably outdated its reads.</returns>

@@ -4,7 +4,6 @@ using Grid.Client;
 using Grid.Client.Telemetry;
 using Grid.Formats.Stores;
 using Grid.Node.Stores;
-using Grid.Replication.Stores;
 using Grid.Transport.Telemetry;
 using Microsoft.Extensions.Logging;
 
