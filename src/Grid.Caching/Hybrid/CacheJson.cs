@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Serialization;
 using Microsoft.Extensions.Caching.Hybrid;
 
@@ -9,13 +10,15 @@ namespace Grid.Caching.Hybrid;
 /// <summary>The JSON of cached values. Thread-safe.</summary>
 internal sealed class CacheJson<T>(JsonSerializerOptions options) : IHybridCacheSerializer<T>
 {
+    private JsonTypeInfo<T> Contract => options.GetTypeInfo<T>();
+
     public T Deserialize(ReadOnlySequence<byte> source) =>
-        JsonSerializer.Deserialize<T>(source.IsSingleSegment ? source.FirstSpan : source.ToArray(), options)!;
+        JsonSerializer.Deserialize(source.IsSingleSegment ? source.FirstSpan : source.ToArray(), Contract)!;
 
     public void Serialize(T value, IBufferWriter<byte> target)
     {
         using Utf8JsonWriter writer = new(target);
-        JsonSerializer.Serialize(writer, value, options);
+        JsonSerializer.Serialize(writer, value, Contract);
     }
 
     /// <summary>Refuses the JSON of another release, if a member would get a default in place of the factory's value.</summary>
@@ -42,7 +45,7 @@ internal sealed class CacheJson<T>(JsonSerializerOptions options) : IHybridCache
             throw new JsonException("The entry has a value for a member that has no public setter.");
     }
 
-    private ValueTree Scan(ReadOnlySpan<byte> json) => ValueTree.Scan(json, options.GetTypeInfo<T>(), probesConverters: false);
+    private ValueTree Scan(ReadOnlySpan<byte> json) => ValueTree.Scan(json, Contract, probesConverters: false);
 
     private bool IsAlwaysWritten(KnownMember known) =>
         known.Member.ShouldSerialize is null && options.DefaultIgnoreCondition == JsonIgnoreCondition.Never;

@@ -96,15 +96,14 @@ internal sealed class CacheSerializers(IServiceProvider services, TypeGuard? gua
     private static readonly JsonSerializerOptions DefaultJson = new()
     {
         IncludeFields = true,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { OmitFieldsOfTypesWithProperties } },
+        TypeInfoResolver = CreateResolver().WithAddedModifier(OmitFieldsOfTypesWithProperties),
     };
 
-    private static readonly RoundTripCheck DefaultCheck =
-        new(StoredFormat.Json with { StoresAsIs = static member => member is PropertyInfo });
+    private static readonly StoredFormat DefaultFormat = StoredFormat.Json with { StoresAsIs = static member => member is PropertyInfo };
+    private static readonly RoundTripCheck TextCheck = new(DefaultFormat);
 
-    private static readonly RoundTripCheck CustomCheck = new(StoredFormat.Json with { StoresAsIs = null });
-
-    private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Hooked = [];
+    /// <summary>The check for each instance of options. It has a copy of them with Grid's hooks.</summary>
+    private static readonly ConditionalWeakTable<JsonSerializerOptions, RoundTripCheck> Checks = [];
 
     private readonly ConcurrentDictionary<Type, object> _forms = new();
     private readonly TypeGuard _guard = guard ?? TypeGuard.Default;
@@ -116,7 +115,7 @@ internal sealed class CacheSerializers(IServiceProvider services, TypeGuard? gua
         if (services.GetService<IHybridCacheSerializer<T>>() is { } own)
             return new(own, null, _guard);
         if (new PlainForm() is IHybridCacheSerializer<T> plain)
-            return new(plain, typeof(T) == typeof(string) ? DefaultCheck : null, _guard);
+            return new(plain, typeof(T) == typeof(string) ? TextCheck : null, _guard);
 
         // As with other services, the last registration wins.
         foreach (IHybridCacheSerializerFactory factory in services.GetServices<IHybridCacheSerializerFactory>().Reverse())
@@ -129,15 +128,20 @@ internal sealed class CacheSerializers(IServiceProvider services, TypeGuard? gua
         JsonSerializerOptions options = keyed?.GetKeyedService<JsonSerializerOptions>(typeof(IHybridCacheSerializer<T>))
             ?? keyed?.GetKeyedService<JsonSerializerOptions>(typeof(IHybridCacheSerializer<>))
             ?? DefaultJson;
-        return new(new CacheJson<T>(Hooked.GetValue(options, AddHooks)), options == DefaultJson ? DefaultCheck : CustomCheck, _guard);
+        RoundTripCheck check = Checks.GetValue(options, CreateCheck);
+        return new(new CacheJson<T>(check.Options!), check, _guard);
     }
 
-    private static JsonSerializerOptions AddHooks(JsonSerializerOptions options)
+    /// <summary>A trimmed program has only the contracts of <c>GridClientOptions.JsonContext</c>.</summary>
+    private static IJsonTypeInfoResolver CreateResolver() =>
+        ReflectionSupport.IsEnabled ? new DefaultJsonTypeInfoResolver() : JsonContexts.Shared;
+
+    private static RoundTripCheck CreateCheck(JsonSerializerOptions options)
     {
-        IJsonTypeInfoResolver resolver = options.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver();
+        IJsonTypeInfoResolver resolver = options.TypeInfoResolver ?? CreateResolver();
         JsonSerializerOptions hooked = new(options) { TypeInfoResolver = resolver.WithAddedModifier(JsonHooks.Install) };
         hooked.MakeReadOnly();
-        return hooked;
+        return new(options == DefaultJson ? DefaultFormat : StoredFormat.Json with { StoresAsIs = null }) { Options = hooked };
     }
 
     /// <summary>Such fields are rarely part of the value and often cannot be serialized: a lock, a delegate or a back reference.</summary>
