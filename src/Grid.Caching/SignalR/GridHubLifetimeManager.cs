@@ -277,10 +277,9 @@ internal sealed partial class GridHubLifetimeManager<THub> : HubLifetimeManager<
             using PendingResults.Pending pending = _pending.Add(request.Id, connection.ConnectionId, typeof(RawResult));
             CompletionMessage? completion = await InvokeAsync(connection, pending, new SerializedHubMessage(request.Encodings), default)
                 .ConfigureAwait(false);
-            await RespondAsync(
-                request,
-                completion is null ? [] : [new SerializedMessage(connection.Protocol.Name, connection.Protocol.GetMessageBytes(completion))])
-                .ConfigureAwait(false);
+            SerializedMessage[] result =
+                completion is null ? [] : [new(connection.Protocol.Name, connection.Protocol.GetMessageBytes(completion))];
+            await RespondAsync(request, result).ConfigureAwait(false);
         }
         catch (Exception failure)
         {

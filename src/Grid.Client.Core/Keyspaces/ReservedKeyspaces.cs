@@ -14,7 +14,7 @@ internal static class ReservedKeyspaces
         ["orleans-reminders"] = "a lost reminder never fires",
     };
 
-    /// <summary>Returns whether a keyspace has one of the names under which Grid keeps data that is not a cache, such as grain state.</summary>
+    /// <summary>Returns whether a keyspace has a name under which Grid keeps data that is not a cache, such as grain state.</summary>
     public static bool Contains(string keyspace) => Lasting.ContainsKey(keyspace)
         || keyspace.StartsWith("grid-", StringComparison.Ordinal)
         || keyspace.StartsWith("orleans:", StringComparison.Ordinal);

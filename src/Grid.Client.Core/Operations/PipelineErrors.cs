@@ -142,7 +142,8 @@ internal static class PipelineErrors
     /// <summary>Creates the exception for an operation that was never sent, because it had to follow another across shards.</summary>
     public static GridTimeoutException WaitedForOrder(PendingOperation operation, int shard) => new(
         $"{What(operation, shard)} was not sent within {operation.Settings.TimeoutMs} ms{Unchanged(operation)}: an earlier call of this " +
-        "client that may use the same keys has not ended. Run `grid status` to check the shards, and retry." + operation.DescribeStarvation())
+        "client that may use the same keys has not ended. Run `grid status` to check the shards, and retry." +
+        operation.DescribeStarvation())
     {
         Shard = shard,
         Keyspace = operation.Keyspace,

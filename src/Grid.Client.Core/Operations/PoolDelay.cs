@@ -3,7 +3,7 @@ using Grid.Transport;
 namespace Grid.Client.Operations;
 
 /// <summary>Measures how long work waits for the thread pool while calls are outstanding, so that a timeout can name starvation.</summary>
-/// <remarks>Thread-safe. Timers pass the pool's queue, so a probe measures the queue, and late ticks show that no thread was free.</remarks>
+/// <remarks>Thread-safe. A late tick shows that no thread was free. Timers bypass the pool's queue, so a probe measures that.</remarks>
 internal sealed class PoolDelay(IWorkQueue work, TimeProvider time) : IThreadPoolWorkItem
 {
     /// <summary>Shorter delays are normal on a busy machine.</summary>

@@ -71,7 +71,9 @@ internal sealed class ClusterCertificates
         string own = options.CertificateProvider is { } certificate
             ? ProvidedCertificates.StateOf(certificate)
             : $"{StateOf(options.Certificate)} {StateOf(KeyOf(options))}";
-        string trusted = options.AuthorityProvider is { } authority ? ProvidedCertificates.StateOf(authority) : StateOf(AuthorityOf(options));
+        string trusted = options.AuthorityProvider is { } authority
+            ? ProvidedCertificates.StateOf(authority)
+            : StateOf(AuthorityOf(options));
         return $"{own} {trusted}";
     }
 

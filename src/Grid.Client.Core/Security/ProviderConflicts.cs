@@ -41,7 +41,7 @@ internal static class ProviderConflicts
             Excludes(nameof(options.UseAuthorityProvider), nameof(options.Authority), options.Authority);
             if (!options.HasCertificate)
             {
-                errors.Add($"{nameof(options.UseAuthorityProvider)} encrypts nothing without a certificate, because Grid uses mutual TLS. " +
+                errors.Add($"{nameof(options.UseAuthorityProvider)} encrypts nothing without a certificate: Grid uses mutual TLS. " +
                     $"Call {nameof(options.UseCertificateProvider)}, or set {Section}:{nameof(options.Certificate)}.");
             }
         }

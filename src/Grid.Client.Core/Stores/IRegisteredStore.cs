@@ -3,7 +3,7 @@ using Grid.Formats.Stores;
 
 namespace Grid.Client.Stores;
 
-/// <summary>A registered backing store, in terms of bytes. Its methods run application code, and can block, throw or never complete.</summary>
+/// <summary>A backing store, in terms of bytes. Its methods run application code, and can block, throw or never complete.</summary>
 /// <remarks>A silo serves it to its node, which does not depend on the client.</remarks>
 internal interface IRegisteredStore
 {
@@ -17,7 +17,7 @@ internal interface IRegisteredStore
     /// <returns>The result of each. An exception means that their outcome is unknown.</returns>
     Task<SaveResult[]> SaveAsync(StoreBatch[] batches, CancellationToken cancellation);
 
-    /// <summary>Waits for a barrier. For <see cref="BarrierKind.Attempts"/>, the result changes whenever a blocked entry is stored.</summary>
+    /// <summary>Waits for a barrier. For <see cref="BarrierKind.Attempts"/>, the result changes when a blocked entry is stored.</summary>
     Task<long> AwaitAsync(BarrierKind kind, CancellationToken cancellation) => Task.FromResult(0L);
 
     /// <summary>Returns the result that a change would have, if the store <see cref="IRowRules.SupportsTrials"/>.</summary>

@@ -110,7 +110,8 @@ internal sealed class AffectedRows(IReadOnlyList<EntityKeyspace> keyspaces, ISto
         foreach (EntityKeyspace keyspace in keyspaces.Where(keyspace => keyspace.Type.SharesTableWith(type)))
         {
             _keys.TryAdd(keyspace, []);
-            if (_keys[keyspace] is { Count: < IStoreHost.MaxInvalidatedKeys } keys && KeyTypesOf(type).SequenceEqual(KeyTypesOf(keyspace.Type)))
+            if (_keys[keyspace] is { Count: < IStoreHost.MaxInvalidatedKeys } keys
+                && KeyTypesOf(type).SequenceEqual(KeyTypesOf(keyspace.Type)))
                 keys.Add(keyspace.WriteKey(key));
             else
                 _keys[keyspace] = null;

@@ -60,12 +60,13 @@ internal sealed class RegisteredStores(
     public async Task<PreloadProgress> PreloadAsync(StoreRegistration registration, Action<Exception> onFailure, CancellationToken stopping)
     {
         StoreConnection connection = Node.Find(registration.Keyspace)!;
+        IRegisteredStore store = ((NodeStore)connection.Store).Registered;
         for (int attempt = 1; ; attempt++)
         {
             try
             {
                 PreloadProgress totals = await new StoreCalls(grid().GetKeyspace(registration.Keyspace))
-                    .PreloadAsync(((NodeStore)connection.Store).Registered.GetPreloadKeysAsync(stopping), new Progress(connection), stopping)
+                    .PreloadAsync(store.GetPreloadKeysAsync(stopping), new Progress(connection), stopping)
                     .ConfigureAwait(false);
                 connection.Preload = (false, totals.Keys);
                 return totals;

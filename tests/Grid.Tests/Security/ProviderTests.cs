@@ -123,5 +123,6 @@ public sealed class ProviderTests : IDisposable
         }
     }
 
-    private static ClusterSecurity Create(GridSecurityOptions options) => new(Options.Create(options), NullLogger<ClusterSecurity>.Instance);
+    private static ClusterSecurity Create(GridSecurityOptions options) =>
+        new(Options.Create(options), NullLogger<ClusterSecurity>.Instance);
 }
