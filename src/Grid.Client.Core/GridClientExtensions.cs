@@ -135,8 +135,8 @@ public static class GridClientExtensions
         return GridFactory.CreateDirect(options, target, provider.GetRequiredService<ClusterSecurity>(), provider);
     }
 
-    internal static OptionsValidationException MissingConnectionString(string name) =>
-        new(Options.DefaultName, typeof(GridClientOptions), [$"ConnectionStrings:{name} is not set. Set it to the address of the cluster."]);
+    internal static OptionsValidationException MissingConnectionString(string name) => new(
+        Options.DefaultName, typeof(GridClientOptions), [$"ConnectionStrings:{name} is not set. Set it to the address of the cluster."]);
 
     private sealed record ConnectionName(string Name);
 }

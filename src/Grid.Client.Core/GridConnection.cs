@@ -45,7 +45,8 @@ public sealed class GridConnection : IGrid, IAsyncDisposable
 
     /// <summary>Connects to a cluster.</summary>
     /// <remarks>
-    /// The task completes when a silo has responded. To wait for all shards too, call <see cref="GridClientExtensions.WaitUntilReadyAsync"/>.
+    /// The task completes when a silo has responded. To wait for all shards too, call
+    /// <see cref="GridClientExtensions.WaitUntilReadyAsync"/>.
     /// </remarks>
     /// <param name="options">The connection string and the other options. Do not change them afterward.</param>
     /// <param name="security">The certificates and credentials, or null for none.</param>
@@ -91,7 +92,9 @@ public sealed class GridConnection : IGrid, IAsyncDisposable
 
     /// <inheritdoc/>
     public ValueTask<TResult> RunTransactionAsync<TResult>(
-        Func<IGridTransaction, Task<TResult>> body, GridTransactionOptions? options = null, CancellationToken cancellationToken = default) =>
+        Func<IGridTransaction, Task<TResult>> body,
+        GridTransactionOptions? options = null,
+        CancellationToken cancellationToken = default) =>
         _client.RunTransactionAsync(body, options, cancellationToken);
 
     /// <inheritdoc/>

@@ -12,8 +12,8 @@ namespace Grid.Client;
 public static class GridKeyedClientExtensions
 {
     /// <summary>
-    /// Registers an <see cref="IGrid"/> with the key <paramref name="name"/>, for the cluster in <c>ConnectionStrings:NAME</c>. Host startup
-    /// waits until the cluster is ready.
+    /// Registers an <see cref="IGrid"/> with the key <paramref name="name"/>, for the cluster in <c>ConnectionStrings:NAME</c>. Host
+    /// startup waits until the cluster is ready.
     /// </summary>
     /// <remarks>
     /// The client has its own connections, and its own <see cref="GridClientOptions"/> and <see cref="GridSecurityOptions"/>, which are the

@@ -27,7 +27,9 @@ internal static class MethodPermissions
     public static GridPermissions? Of(ClientCall call) => call.MethodName switch
     {
         nameof(IKeyspaceGrain.GetAsync) or nameof(IKeyspaceGrain.GetManyAsync) => GridPermissions.Read,
-        nameof(IKeyspaceGrain.SetAsync) => call.GetArgument(0) is SetRequest { ReturnExisting: true } ? GridPermissions.Read | GridPermissions.Write : GridPermissions.Write,
+        nameof(IKeyspaceGrain.SetAsync) => call.GetArgument(0) is SetRequest { ReturnExisting: true }
+            ? GridPermissions.Read | GridPermissions.Write
+            : GridPermissions.Write,
         nameof(IKeyspaceGrain.ExpireAsync) or nameof(IKeyspaceGrain.IncrementAsync) => GridPermissions.Write,
         nameof(IKeyspaceGrain.DeleteAsync) or nameof(IKeyspaceGrain.ClearAsync) => GridPermissions.Delete,
         nameof(IKeyspaceGrain.GetStatisticsAsync) => GridPermissions.View,

@@ -31,7 +31,8 @@ internal sealed record ClusterTarget(string ClusterId, ClusterChoice Choice, Fun
     {
         IReadOnlyList<HostPort> gateways = text.GatewaysOrDefault;
         HostLookup lookup = new(HostNames.ResolveBothAsync);
-        ClusterChoice choice = new(new RequiredInstallation(text.Installation) { Failover = text.Failover }, GridFactory.LoggersOf(services));
+        ClusterChoice choice =
+            new(new RequiredInstallation(text.Installation) { Failover = text.Failover }, GridFactory.LoggersOf(services));
         string where = string.Join(", ", gateways);
         if (text is { Gateways.Count: 0, Silos.Count: > 0 })
             where += " (the default, because the connection string has silos= but no gateways=)";

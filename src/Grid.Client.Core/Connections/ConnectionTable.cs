@@ -92,7 +92,8 @@ internal sealed class ConnectionTable(Action<ConnectionEvent> notify) : IDisposa
         Array.ForEach(all, Close);
     }
 
-    private static void Close(RequestConnection connection) => connection.Close(new RequestLostException("The route to the silo was closed."));
+    private static void Close(RequestConnection connection) =>
+        connection.Close(new RequestLostException("The route to the silo was closed."));
 
     private ControlChannel[] Find(Func<RequestConnection, bool> matches)
     {

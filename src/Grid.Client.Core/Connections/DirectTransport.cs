@@ -9,7 +9,9 @@ using Microsoft.Extensions.Options;
 
 namespace Grid.Client.Connections;
 
-/// <summary>The transport of an external client that uses only its own connections. Keeps them and the routes current. Thread-safe.</summary>
+/// <summary>
+/// The transport of an external client that uses only its own connections. Keeps them and the routes current. Thread-safe.
+/// </summary>
 /// <remarks>
 /// A batch goes to its primary's silo, or else to any silo, which forwards it. Without any connection it is not sent, and its pipeline
 /// retries it until its callers time out. Silos report route changes, so the client does not poll.

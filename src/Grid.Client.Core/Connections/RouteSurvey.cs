@@ -24,7 +24,8 @@ internal static class RouteSurvey
         {
             try
             {
-                ClusterRoutes routes = await silo.CallAsync(ControlMethod.GetRoutes, [], ControlJson.Default.ClusterRoutes).ConfigureAwait(false);
+                ClusterRoutes routes =
+                    await silo.CallAsync(ControlMethod.GetRoutes, [], ControlJson.Default.ClusterRoutes).ConfigureAwait(false);
                 responded.TrySetResult();
                 return routes with { Lanes = Math.Clamp(routes.Lanes, 1, Lanes.MaxCount) };
             }
@@ -36,7 +37,9 @@ internal static class RouteSurvey
         }
     }
 
-    /// <summary>An isolated silo has an outdated view, and the others don't list it. Among equals, the view with more primaries wins.</summary>
+    /// <summary>
+    /// An isolated silo has an outdated view, and the others don't list it. Among equals, the view with more primaries wins.
+    /// </summary>
     public static ClusterRoutes? Choose(ClusterRoutes[] views)
     {
         ClusterRoutes? best = null;

@@ -10,7 +10,8 @@ namespace Grid.Client.Connections;
 /// <remarks>
 /// <para>
 /// Without a connection, it dials all configured and learned addresses. With one, it dials each missing silo at its own address. If that
-/// fails, the configured addresses may be load balancers, so it dials them repeatedly and keeps one connection to each silo that it reaches.
+/// fails, the configured addresses may be load balancers, so it dials them repeatedly and keeps one connection to each silo that it
+/// reaches.
 /// </para>
 /// <para>Thread-safe. No call waits for a missing silo, because the other silos forward its requests.</para>
 /// </remarks>
@@ -87,11 +88,11 @@ internal sealed class SiloSearch(
             if (failure is OptionsValidationException or FileNotFoundException)
                 return failure;
             bool isRepeated = _seeds.Values.Any(seed => seed.Failure == failure && seed.Failures >= AttemptsUntilRefusal);
-            return failure is GridException && isRepeated && (isFinal || HasWaited) ? failure : null;
+            return failure is GridException && isRepeated && isFinal ? failure : null;
         }
     }
 
-    /// <summary>Whether the outage has lasted long enough that silent addresses no longer delay a verdict.</summary>
+    /// <summary>Whether the outage has lasted long enough that silent addresses no longer delay the report of a rejected login.</summary>
     private bool HasWaited => Now - _outageAt >= SlowAttempt;
 
     /// <summary>Starts the attempts that are due.</summary>
@@ -121,7 +122,8 @@ internal sealed class SiloSearch(
         }
     }
 
-    private static IPEndPoint? AddressOf(SiloEntry silo) => IPEndPoint.TryParse(silo.Address ?? "", out IPEndPoint? address) ? address : null;
+    private static IPEndPoint? AddressOf(SiloEntry silo) =>
+        IPEndPoint.TryParse(silo.Address ?? "", out IPEndPoint? address) ? address : null;
 
     private Attempts? FindSeed(IPEndPoint? address) => _seeds.FirstOrDefault(seed => seed.Key.Address.Equals(address)).Value;
 

@@ -104,7 +104,8 @@ internal sealed class ControlChannel(RequestConnection connection)
 
         public void OnFault(Exception fault, bool wasSent)
         {
-            SetException(wasSent ? new RequestLostException(fault.Message) : new GridUnavailableException(fault.Message) { IsRejected = true });
+            SetException(
+                wasSent ? new RequestLostException(fault.Message) : new GridUnavailableException(fault.Message) { IsRejected = true });
 
             // Pings and abandoned calls have no observer.
             _ = Task.Exception;

@@ -38,7 +38,8 @@ internal sealed record ControlError(string Type, string Message, string? Keyspac
         _ => new GridException(Message) { Keyspace = Keyspace, Shard = Shard },
     };
 
-    private static string? DetailOf(GridException error) => (error as GridCommandException)?.Code ?? (error as GridDuplicateException)?.Index;
+    private static string? DetailOf(GridException error) =>
+        (error as GridCommandException)?.Code ?? (error as GridDuplicateException)?.Index;
 }
 
 /// <summary>Writes the exceptions inside of replies as <see cref="ControlError"/>.</summary>

@@ -27,7 +27,8 @@ internal sealed class DirectControlCalls(DirectTransport transport) : IControlCa
     public Task<KeyspaceAnswer> SetKeyspaceSettingsAsync(string keyspace, KeyspaceSettings? settings) =>
         CallAsync(ControlMethod.SetKeyspaceSettings, Write(new(keyspace, Settings: settings)), Json.KeyspaceAnswer);
 
-    public Task<byte[][]> GetIndexesAsync(string keyspace) => ReadAsync(ControlMethod.GetIndexes, Write(new(keyspace)), Json.ByteArrayArray);
+    public Task<byte[][]> GetIndexesAsync(string keyspace) =>
+        ReadAsync(ControlMethod.GetIndexes, Write(new(keyspace)), Json.ByteArrayArray);
 
     public Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition, bool force) =>
         CallAsync(ControlMethod.SetIndex, Write(new(keyspace, name, Definition: definition, Force: force)), Json.Boolean);
@@ -42,7 +43,8 @@ internal sealed class DirectControlCalls(DirectTransport transport) : IControlCa
         ReadAsync(ControlMethod.FindSilosWithout, JsonSerializer.SerializeToUtf8Bytes(procedure, Json.String), Json.StringArray);
 
     public async Task<IRemoteTopicSession> CreateTopicSessionAsync() => new TopicSession(
-        await transport.ConnectAsync(ReconnectTimeout, CancellationToken.None).ConfigureAwait(false), Interlocked.Increment(ref _lastSession));
+        await transport.ConnectAsync(ReconnectTimeout, CancellationToken.None).ConfigureAwait(false),
+        Interlocked.Increment(ref _lastSession));
 
     private static byte[] Write(KeyspaceCall call) => JsonSerializer.SerializeToUtf8Bytes(call, Json.KeyspaceCall);
 

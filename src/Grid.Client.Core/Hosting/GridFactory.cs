@@ -29,7 +29,8 @@ internal sealed record ClientCarrier(IGridTransport Transport, IControlCalls Con
 /// <summary>Assembles clients. It sends nothing, and requires none of the services that it looks for.</summary>
 internal static partial class GridFactory
 {
-    public static ILoggerFactory LoggersOf(IServiceProvider services) => services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
+    public static ILoggerFactory LoggersOf(IServiceProvider services) =>
+        services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
 
     public static TimeProvider TimeOf(IServiceProvider services) => services.GetService<TimeProvider>() ?? TimeProvider.System;
 
@@ -37,7 +38,8 @@ internal static partial class GridFactory
         new(Options.Create(options), new Logger<ClusterSecurity>(LoggersOf(services)));
 
     /// <summary>Creates a client that opens its own connections.</summary>
-    public static GridClient CreateDirect(GridClientOptions options, ClusterTarget target, ClusterSecurity security, IServiceProvider services)
+    public static GridClient CreateDirect(
+        GridClientOptions options, ClusterTarget target, ClusterSecurity security, IServiceProvider services)
     {
         security.Validate();
         ThreadPoolWorkQueue work = new();
@@ -93,9 +95,10 @@ internal static partial class GridFactory
         return dispatcher.Options.Optional ? new FailFastTopicBus(bus, dispatcher.Outages) : bus;
     }
 
-    private static ITopicBus? LocalTopics(IServiceProvider? silo, OperationDispatcher dispatcher) => dispatcher.Cluster.SiloStart is { } start
-        ? new EarlyTopicBus(silo!.GetRequiredService<ITopicBus>(), start, dispatcher)
-        : silo?.GetService<ITopicBus>();
+    private static ITopicBus? LocalTopics(IServiceProvider? silo, OperationDispatcher dispatcher) =>
+        dispatcher.Cluster.SiloStart is { } start
+            ? new EarlyTopicBus(silo!.GetRequiredService<ITopicBus>(), start, dispatcher)
+            : silo?.GetService<ITopicBus>();
 
     private static void LogOutage(ILogger logger, string? cause)
     {

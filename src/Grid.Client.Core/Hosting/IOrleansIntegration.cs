@@ -27,9 +27,10 @@ internal interface IOrleansIntegration
 internal static class OrleansPackage
 {
     /// <summary>Null if the application does not have the package. The name is a constant, so that trimming keeps the type.</summary>
-    public static IOrleansIntegration? Integration { get; } = Type.GetType("Grid.Client.Hosting.OrleansIntegration, Grid.Client") is { } type
-        ? (IOrleansIntegration?)Activator.CreateInstance(type)
-        : null;
+    public static IOrleansIntegration? Integration { get; } =
+        Type.GetType("Grid.Client.Hosting.OrleansIntegration, Grid.Client") is { } type
+            ? (IOrleansIntegration?)Activator.CreateInstance(type)
+            : null;
 
     /// <summary>Returns the integration that applies to a client.</summary>
     public static IOrleansIntegration? Find(GridClientOptions options) => options.IgnoresOrleans ? null : Integration;

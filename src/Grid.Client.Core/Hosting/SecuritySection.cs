@@ -20,7 +20,8 @@ internal static class SecuritySection
     {
         IConfigurationSection section = configuration.GetSection(GridSecurityOptions.Section);
         string? encryption = section[nameof(GridSecurityOptions.Encryption)];
-        return encryption is nameof(GridEncryption.Accepted) or nameof(GridEncryption.Used) || Switches.Any(key => section[key] is not null);
+        return encryption is nameof(GridEncryption.Accepted) or nameof(GridEncryption.Used)
+            || Switches.Any(key => section[key] is not null);
     }
 
     /// <summary>Reads the application's <c>Security</c> section if it is meant for Grid.</summary>
@@ -57,8 +58,13 @@ internal static class SecuritySection
         }
 
         if (section[nameof(options.AllowInsecure)] is { Length: > 0 } insecure)
-            options.AllowInsecure = bool.TryParse(insecure, out bool allows) ? allows : throw Invalid(nameof(options.AllowInsecure), "true or false");
+        {
+            options.AllowInsecure = bool.TryParse(insecure, out bool allows)
+                ? allows
+                : throw Invalid(nameof(options.AllowInsecure), "true or false");
+        }
 
-        InvalidOperationException Invalid(string key, string valid) => new($"{section.Path}:{key} is '{section[key]}'; it must be {valid}.");
+        InvalidOperationException Invalid(string key, string valid) =>
+            new($"{section.Path}:{key} is '{section[key]}'; it must be {valid}.");
     }
 }

@@ -11,7 +11,9 @@ internal sealed record RequiredInstallation(string Name)
     public IReadOnlyList<string> Failover { get; init; } = [];
 }
 
-/// <summary>Applies a <see cref="ClusterPin"/> to all connections of a client, including those of its Orleans client. Thread-safe.</summary>
+/// <summary>
+/// Applies a <see cref="ClusterPin"/> to all connections of a client, including those of its Orleans client. Thread-safe.
+/// </summary>
 internal sealed partial class ClusterChoice(RequiredInstallation? required, ILoggerFactory loggers)
 {
     private const long LogPeriodMs = 10_000;

@@ -41,7 +41,9 @@ internal static class LoginFrame
     /// <summary>Builds the request that precedes a login at a learned address. A silo accepts it only if it is the one described.</summary>
     public static byte[] Introduction(string silo, ClusterIdentity cluster) => Make(IntroductionKind, $"{silo} {cluster.Format()}");
 
-    /// <summary>Reads an <see cref="Introduction"/>. If the next login frame is something else, consumes nothing and returns null.</summary>
+    /// <summary>
+    /// Reads an <see cref="Introduction"/>. If the next login frame is something else, consumes nothing and returns null.
+    /// </summary>
     /// <exception cref="InvalidDataException">The frame is invalid.</exception>
     public static async ValueTask<(string Silo, ClusterIdentity Cluster)?> TryReadIntroductionAsync(
         PipeReader input, CancellationToken cancellation)

@@ -27,7 +27,9 @@ internal sealed class ConfiguredClustering : IProviderBuilder<IClientBuilder>
             new NamedGateways(target, services.GetRequiredService<IOptions<GatewayOptions>>().Value.GatewayListRefreshPeriod));
     }
 
-    /// <summary>Sets the cluster and service IDs from the connection string, else from the application's options, else to the defaults.</summary>
+    /// <summary>
+    /// Sets the cluster and service IDs from the connection string, else from the application's options, else to the defaults.
+    /// </summary>
     public static void Name(ClusterOptions cluster, ConnectionText target)
     {
         cluster.ClusterId = target.ClusterId ?? OrDefault(cluster.ClusterId, ClusterOptions.DefaultClusterId);

@@ -35,7 +35,8 @@ internal sealed class GrainControlCalls(IServiceProvider services, GatewayWatch?
     public Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition, bool force) =>
         Indexes.SetIndexAsync(keyspace, name, definition, force).WatchedBy(watch);
 
-    public Task<long> BeginVerificationAsync(string keyspace, string name) => Indexes.BeginVerificationAsync(keyspace, name).WatchedBy(watch);
+    public Task<long> BeginVerificationAsync(string keyspace, string name) =>
+        Indexes.BeginVerificationAsync(keyspace, name).WatchedBy(watch);
 
     public Task<bool> EndVerificationAsync(string keyspace, string name, long id, bool isVerified) =>
         Indexes.EndVerificationAsync(keyspace, name, id, isVerified).WatchedBy(watch);

@@ -36,7 +36,8 @@ internal sealed class OrleansIntegration : IOrleansIntegration
             services.AddMetrics();
             services.AddSingleton<CarrierOptions>();
             services.AddSingleton<GatewayLossSignal>();
-            services.AddSingleton<GatewayCountChangedHandler>(static provider => provider.GetRequiredService<GatewayLossSignal>().OnCountChanged);
+            services.AddSingleton<GatewayCountChangedHandler>(static provider =>
+                provider.GetRequiredService<GatewayLossSignal>().OnCountChanged);
             services.AddSingleton(provider => new OrleansSettings(services, provider));
             ClientMiddleware.AddTo(services);
             GatewayWatch.AddTo(services);
@@ -52,7 +53,11 @@ internal sealed class OrleansIntegration : IOrleansIntegration
     public ClientCarrier? FindGrainCarrier(IServiceProvider services)
     {
         if (services.GetService<IGridTransport>() is { } local)
-            return new ClientCarrier(local, new GrainControlCalls(services, watch: null), local.Work ?? new ThreadPoolWorkQueue(), IsInSilo: true);
+        {
+            return new ClientCarrier(
+                local, new GrainControlCalls(services, watch: null), local.Work ?? new ThreadPoolWorkQueue(), IsInSilo: true);
+        }
+
         if (services.GetService<IGrainFactory>() is not { } grains || CanConnectDirectly(services))
             return null;
         GridClientOptions options = services.GetRequiredService<IOptions<GridClientOptions>>().Value;

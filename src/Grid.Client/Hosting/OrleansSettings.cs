@@ -23,12 +23,15 @@ internal sealed class OrleansSettings(IServiceCollection application, IServicePr
 
     public Serializer Serializer => _serializer.Value;
 
-    /// <summary>Returns a function that gets the provider in <c>Orleans:Clustering</c>, and initializes it until that has succeeded.</summary>
+    /// <summary>
+    /// Returns a function that gets the provider in <c>Orleans:Clustering</c>, and initializes it until that has succeeded.
+    /// </summary>
     public Func<Task<IGatewayListProvider>> CreateGatewayProvider(ConnectionText target)
     {
         IServiceCollection services = CopySettings(application).AddSingleton(GridFactory.LoggersOf(host));
         services.AddOrleansClient(
-            host.GetRequiredService<IConfiguration>(), client => client.Configure<ClusterOptions>(ids => ConfiguredClustering.Name(ids, target)));
+            host.GetRequiredService<IConfiguration>(),
+            client => client.Configure<ClusterOptions>(ids => ConfiguredClustering.Name(ids, target)));
         ServiceProvider container = services.BuildServiceProvider();
         lock (_containers)
             _containers.Add(container);
@@ -61,6 +64,7 @@ internal sealed class OrleansSettings(IServiceCollection application, IServicePr
         !service.IsKeyedService
         && service.ImplementationInstance is not null
         && service.ServiceType is { IsGenericType: true } type
-        && (type.GetGenericTypeDefinition() == typeof(IConfigureOptions<>) || type.GetGenericTypeDefinition() == typeof(IPostConfigureOptions<>))
+        && (type.GetGenericTypeDefinition() == typeof(IConfigureOptions<>)
+            || type.GetGenericTypeDefinition() == typeof(IPostConfigureOptions<>))
         && type.GetGenericArguments()[0].Namespace?.StartsWith(nameof(Orleans), StringComparison.Ordinal) == true;
 }

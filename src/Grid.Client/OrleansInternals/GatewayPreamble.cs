@@ -13,7 +13,9 @@ internal sealed class GatewayPreamble
     [Id(3)]
     public string? ClusterId { get; set; }
 
-    /// <summary>Returns the result of <see cref="Refusals.DescribeSiloPort"/> that Orleans quotes in a connection failure, or null.</summary>
+    /// <summary>
+    /// Returns the result of <see cref="Refusals.DescribeSiloPort"/> that Orleans quotes in a connection failure, or null.
+    /// </summary>
     public static string? FindSiloPortRefusal(Exception? failure) => failure switch
     {
         null => null,

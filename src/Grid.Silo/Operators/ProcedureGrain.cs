@@ -18,7 +18,8 @@ internal interface ISiloProceduresGrain : IGrainWithStringKey
 
 /// <summary>Asks all silos for a procedure, because any of them can become a primary.</summary>
 [StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-procedures")]
-internal sealed class ProcedureGrain(SiloMembership membership, CallGate gate, IGrainFactory grains) : IProcedureGrain, IIncomingGrainCallFilter
+internal sealed class ProcedureGrain(SiloMembership membership, CallGate gate, IGrainFactory grains)
+    : IProcedureGrain, IIncomingGrainCallFilter
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
 

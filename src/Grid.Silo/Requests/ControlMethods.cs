@@ -18,7 +18,8 @@ namespace Grid.Silo.Requests;
 /// Each call stands for a grain call. It passes the same check, and runs the same code: the grain classes have no state of their own, so
 /// this class has one instance of each as a plain object.
 /// </remarks>
-internal sealed class ControlMethods(IServiceProvider services, CallGate gate, ClientRoutes routes, ClientLimits limits, GatewayDirectory gateways)
+internal sealed class ControlMethods(
+    IServiceProvider services, CallGate gate, ClientRoutes routes, ClientLimits limits, GatewayDirectory gateways)
 {
     private static ControlJson Json => ControlJson.Default;
 

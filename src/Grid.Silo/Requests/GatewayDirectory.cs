@@ -4,7 +4,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Requests;
 
-/// <summary>Provides the gateway addresses of the silos, which clients learn. Reads the membership table only for a new silo. Thread-safe.</summary>
+/// <summary>
+/// Provides the gateway addresses of the silos, which clients learn. Reads the membership table only for a new silo. Thread-safe.
+/// </summary>
 internal sealed partial class GatewayDirectory(IMembershipTable table, TimeProvider time, ILogger<GatewayDirectory> logger)
 {
     /// <summary>A client asks again for a missing address, so its routes need not wait for a slow table.</summary>

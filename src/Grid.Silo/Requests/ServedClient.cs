@@ -87,7 +87,8 @@ internal sealed class ServedClient(ConnectionContext context, ClientRequestHandl
         }
         catch (Exception error)
         {
-            Reply(id, [ControlChannel.Failure, .. JsonSerializer.SerializeToUtf8Bytes(ControlError.Of(error), ControlJson.Default.ControlError)]);
+            byte[] json = JsonSerializer.SerializeToUtf8Bytes(ControlError.Of(error), ControlJson.Default.ControlError);
+            Reply(id, [ControlChannel.Failure, .. json]);
         }
         finally
         {

@@ -5,7 +5,9 @@ using Grid.Storage;
 
 namespace Grid.Silo.Topics;
 
-/// <summary>Hosts the <see cref="TopicSession"/> of a direct connection, as <see cref="TopicGrain"/> does for grain calls. Thread-safe.</summary>
+/// <summary>
+/// Hosts the <see cref="TopicSession"/> of a direct connection, as <see cref="TopicGrain"/> does for grain calls. Thread-safe.
+/// </summary>
 /// <remarks>A connection has one session at a time. The calls of an earlier one find that it is not open.</remarks>
 internal sealed class ConnectionTopics(TopicHub hub, TopicSessionLimit limit, AuditLog audit, PagePool pages, TimeProvider time)
 {

@@ -35,7 +35,8 @@ public sealed class CarrierTests
     {
         IHost silo = await EmbeddedHost.StartSiloAsync(
             $"Grid:ShardCount={Shards}", "Security:Administrator=boss", $"Security:AdministratorPassword={CheapHash.Of("secret")}");
-        UserRecord user = new() { Name = "shop", Password = CheapHash.Of("shop's"), Grants = ["orders=data", "items=data", "topic/news=data"] };
+        UserRecord user =
+            new() { Name = "shop", Password = CheapHash.Of("shop's"), Grants = ["orders=data", "items=data", "topic/news=data"] };
         IUserGrain users = silo.Services.GetRequiredService<IGrainFactory>().GetGrain<IUserGrain>(0);
         Assert.Null((await users.SetUserAsync(user, isNew: true)).Problem);
         using IHost client =
@@ -75,8 +76,8 @@ public sealed class CarrierTests
         HostPort[] gateways =
             [.. new[] { first, second }.Select(static silo => new HostPort("127.0.0.1", EmbeddedHost.GatewayOf(silo).Port))];
         new ConnectionBalancer(gateways, static _ => { }).RunAsync(listener.Server, Token).Ignore();
-        using IHost client =
-            EmbeddedHost.Build(static builder => builder.AddGridClient(), $"ConnectionStrings:grid={listener.LocalEndpoint};discovery=false");
+        using IHost client = EmbeddedHost.Build(
+            static builder => builder.AddGridClient(), $"ConnectionStrings:grid={listener.LocalEndpoint};discovery=false");
         await client.StartAsync(Token);
         IKeyspace<int, string> orders = EmbeddedHost.GridOf(client).GetKeyspace<int, string>("orders");
         await SetLargeValuesAsync(orders);
@@ -111,9 +112,11 @@ public sealed class CarrierTests
             async () => await outside.ConfigureKeyspaceAsync("orders", settings: null, Token));
 
         IKeyspace<int, Item> items = outside.GetKeyspace<int, Item>("items");
-        KeyspaceIndex index = await inside.GetKeyspace<int, Item>("items").CreateIndexAsync(static item => item.Price, cancellationToken: Token);
+        KeyspaceIndex index =
+            await inside.GetKeyspace<int, Item>("items").CreateIndexAsync(static item => item.Price, cancellationToken: Token);
         Assert.Equal(index, await items.CreateIndexAsync(static item => item.Price, cancellationToken: Token));
-        await DeniedAsync("call SetIndexAsync of grid-indexes, which needs '*=administer'", async () => await items.DropIndexAsync(index.Name, Token));
+        await DeniedAsync("call SetIndexAsync of grid-indexes, which needs '*=administer'", async () =>
+            await items.DropIndexAsync(index.Name, Token));
 
         await using ITopicSubscription<int> news = await outside.GetTopic<int>("news").SubscribeAsync(Token);
         Assert.Equal(1, await outside.GetTopic<int>("news").PublishAsync(7, Token));

@@ -1,10 +1,14 @@
 using Grid.Client;
+using Grid.Client.Connections;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Hosting;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Security;
 using Grid.Silo.Requests;
 using Grid.Silo.Topics;
 using Grid.Testing;
+using Grid.Transport;
+using Grid.Transport.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -25,7 +29,8 @@ public sealed class GridConnectionTests(EmbeddedSilo silo) : IClassFixture<Embed
         await using (GridConnection grid = await OpenAsync(Shop))
         {
             await grid.GetKeyspace<string, int>("plain").SetAsync("one", 1, cancellationToken: Token);
-            Assert.Equal(1, (await EmbeddedHost.GridOf(silo.Host).GetKeyspace<string, int>("plain").GetAsync("one", cancellationToken: Token)).Value);
+            Assert.Equal(1,
+                (await EmbeddedHost.GridOf(silo.Host).GetKeyspace<string, int>("plain").GetAsync("one", cancellationToken: Token)).Value);
 
             KeyspaceSettings stored = await grid.ConfigureKeyspaceAsync("plain", new KeyspaceSettings { EntriesMax = 1000 }, Token);
             Assert.Equal(stored, await EmbeddedHost.GridOf(silo.Host).GetKeyspaceSettingsAsync("plain", Token));
@@ -60,14 +65,16 @@ public sealed class GridConnectionTests(EmbeddedSilo silo) : IClassFixture<Embed
         string[] settings = ["Grid:Replicas=1", "Grid:RebalanceDelayMs=500", "Security:Administrator=boss",
             $"Security:AdministratorPassword={CheapHash.Of("secret")}"];
         IHost first = await EmbeddedHost.StartSiloAsync(settings);
-        IHost second = await EmbeddedHost.StartSiloAsync([.. settings, $"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(first).SiloPort}"]);
+        IHost second = await EmbeddedHost.StartSiloAsync(
+            [.. settings, $"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(first).SiloPort}"]);
         string address = $"{EmbeddedHost.GatewayOf(second)}";
         await Assert.ThrowsAsync<GridAccessDeniedException>(() => OpenAsync(address));
         await Assert.ThrowsAsync<GridAccessDeniedException>(() => OpenAsync(address, new() { User = "boss", UserPassword = "wrong" }));
 
         // A named client uses its own credentials, and not those of the application's other client.
         using IHost host = EmbeddedHost.Build(
-            static builder => builder.AddKeyedGridClient("shop", UseCoreWithLongTimeouts).AddKeyedGridClient("bank", UseCoreWithLongTimeouts),
+            static builder =>
+                builder.AddKeyedGridClient("shop", UseCoreWithLongTimeouts).AddKeyedGridClient("bank", UseCoreWithLongTimeouts),
             $"ConnectionStrings:shop={Shop}", $"ConnectionStrings:bank={address}", "Security:User=nobody",
             "GridClients:bank:Security:User=boss", "GridClients:bank:Security:UserPassword=secret");
         await host.StartAsync(Token);
@@ -81,13 +88,37 @@ public sealed class GridConnectionTests(EmbeddedSilo silo) : IClassFixture<Embed
         Assert.Equal(2, await bank.IncrementAsync("visits", cancellationToken: Token));
 
         UserRecord changed = new() { Name = "boss", Password = CheapHash.Of("new"), Grants = ["*=all"] };
-        Assert.Null((await first.Services.GetRequiredService<IGrainFactory>().GetGrain<IUserGrain>(0).SetUserAsync(changed, isNew: false)).Problem);
+        Assert.Null(
+            (await first.Services.GetRequiredService<IGrainFactory>().GetGrain<IUserGrain>(0).SetUserAsync(changed, isNew: false)).Problem);
         Exception? failure = null;
         await Until.AnswersAsync("a write fails", async () =>
             (failure = await Record.ExceptionAsync(async () => await bank.IncrementAsync("visits", cancellationToken: Token))) is not null);
         Assert.Contains("rejected user 'boss'", Assert.IsType<GridAccessDeniedException>(failure).Message, StringComparison.Ordinal);
         await host.StopAsync(CancellationToken.None);
         await EmbeddedHost.StopAsync(first);
+    }
+
+    [Fact]
+    public async Task A_learned_address_of_another_silo_gets_no_credentials()
+    {
+        int requests = 0;
+        GridSecurityOptions security = new GridSecurityOptions { User = "shop" }.UsePasswordProvider(_ => new($"password {++requests}"));
+        using ServiceProvider services = new ServiceCollection().BuildServiceProvider();
+        string name = silo.Host.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress.ToParsableString();
+
+        await Assert.ThrowsAsync<IOException>(() => ConnectAsync(Shop, "127.0.0.1:1@1"));
+        await Assert.ThrowsAsync<IOException>(() => ConnectAsync("cluster=bank", name));
+        Assert.Equal(0, requests);
+        (await ConnectAsync(Shop, name)).Close(new IOException());
+        Assert.Equal(1, requests);
+
+        Task<RequestConnection> ConnectAsync(string cluster, string expected)
+        {
+            ClusterTarget target = ClusterTarget.Of(ConnectionText.ParseForClient(cluster, "test"), services);
+            GatewayDialer dialer =
+                new(target, GridFactory.CreateSecurity(security, services), ThreadPoolWorkQueue.Instance, TimeProvider.System);
+            return dialer.ConnectToSiloAsync(EmbeddedHost.GatewayOf(silo.Host), expected, lane: null, Token);
+        }
     }
 
     [Fact]

@@ -336,8 +336,8 @@ public sealed partial class UserTests : IAsyncLifetime
 
     private Task<IHost> StartClientAsync(params string[] settings) => StartClientAsync(static builder => builder.AddGridClient(), settings);
 
-    private Task<IHost> StartOrleansClientAsync(params string[] settings) =>
-        StartClientAsync(static builder => builder.UseOrleansClient().AddGridClient(), ["Orleans:Clustering:ProviderType=Grid", .. settings]);
+    private Task<IHost> StartOrleansClientAsync(params string[] settings) => StartClientAsync(
+        static builder => builder.UseOrleansClient().AddGridClient(), ["Orleans:Clustering:ProviderType=Grid", .. settings]);
 
     private async Task<IHost> StartClientAsync(Action<HostApplicationBuilder> add, string[] settings)
     {

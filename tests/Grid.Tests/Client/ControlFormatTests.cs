@@ -17,19 +17,24 @@ public sealed class ControlFormatTests
     public void Bodies_have_their_golden_text()
     {
         AssertGolden(
-            """{"ShardCount":8,"KeyBytesMax":1,"ValueBytesMax":2,"Version":"v","FormatLevel":3,"RoutingVersion":4,"SingleShardKeyspaces":["s"]""" +
-            ""","PrefixRules":{"k":"r"},"Conversions":5,"WriteThroughKeyspaces":["w"],"BackedKeyspaces":["b"],"IgnoredColumns":{"k":["c"]}}""",
+            """{"ShardCount":8,"KeyBytesMax":1,"ValueBytesMax":2,"Version":"v","FormatLevel":3""" +
+            ""","RoutingVersion":4,"SingleShardKeyspaces":["s"]""" +
+            ""","PrefixRules":{"k":"r"},"Conversions":5,"WriteThroughKeyspaces":["w"],"BackedKeyspaces":["b"]""" +
+            ""","IgnoredColumns":{"k":["c"]}}""",
             Json.ClusterInfo);
         AssertGolden(
-            """{"Silo":"a","Silos":[{"Name":"a","Address":"h:1","Zone":"z","Shards":[1]}],"SiloOfShard":[0,-1],"Lanes":2,"HasQuota":true}""",
+            """{"Silo":"a","Silos":[{"Name":"a","Address":"h:1","Zone":"z","Shards":[1]}],"SiloOfShard":[0,-1]""" +
+            ""","Lanes":2,"HasQuota":true}""",
             Json.ClusterRoutes);
         AssertGolden("""{"Keyspace":"k","Name":"n","Definition":"AQ==","Force":true,"Id":7,"IsVerified":true}""", Json.KeyspaceCall);
         AssertGolden(
             """{"Settings":{"EntriesMax":1,"BytesMax":2,"Eviction":1,"TimeToLive":"00:00:03","Version":0,"IdleTime":"00:00:04","Single""" +
             """Shard":false,"PrefixRules":[],"HasBackingStore":false,"LeasedCache":true},"Problem":"p","IsConflict":true,"Silent":["s"]}""",
             Json.KeyspaceAnswer);
-        AssertGolden("""{"Session":1,"Requests":[{"Kind":1,"Subscription":2,"Name":"AQ==","Payload":"","OmitsPatterns":true}]}""", Json.TopicCall);
-        AssertGolden("""[{"Receivers":1,"Error":{"Type":"GridException","Message":"m","Keyspace":"k","Shard":0}}]""", Json.TopicResultArray);
+        AssertGolden(
+            """{"Session":1,"Requests":[{"Kind":1,"Subscription":2,"Name":"AQ==","Payload":"","OmitsPatterns":true}]}""", Json.TopicCall);
+        AssertGolden(
+            """[{"Receivers":1,"Error":{"Type":"GridException","Message":"m","Keyspace":"k","Shard":0}}]""", Json.TopicResultArray);
         AssertGolden("""[{"Subscription":1,"Channel":"AQ==","Payload":""},{"Subscription":2}]""", Json.TopicDeliveryArray);
     }
 

@@ -17,7 +17,9 @@ using Xunit;
 
 namespace Grid.Tests.Client;
 
-/// <summary>Tests how a direct client finds silos and routes. The cluster has the silos "1" and "2", and a port is named after its silo.</summary>
+/// <summary>
+/// Tests how a direct client finds silos and routes. The cluster has the silos "1" and "2", and a port is named after its silo.
+/// </summary>
 public sealed class DirectTransportTests : IGatewayDialer, IDisposable
 {
     private const int ProxyPort = 9;
@@ -128,7 +130,8 @@ public sealed class DirectTransportTests : IGatewayDialer, IDisposable
 
     public void Dispose() => _transport?.Dispose();
 
-    Task<RequestConnection> IGatewayDialer.ConnectToAnyAsync(IPEndPoint address, Func<IEnumerable<IPEndPoint>> listed, CancellationToken _) =>
+    Task<RequestConnection> IGatewayDialer.ConnectToAnyAsync(
+        IPEndPoint address, Func<IEnumerable<IPEndPoint>> listed, CancellationToken _) =>
         Task.FromResult(Open(address));
 
     Task<RequestConnection> IGatewayDialer.ConnectToSiloAsync(IPEndPoint address, string silo, int? lane, CancellationToken _) =>
