@@ -1,3 +1,4 @@
+using System.Net;
 using Grid.Client.Control;
 using Grid.Transport;
 using Grid.Transport.Connections;
@@ -26,13 +27,13 @@ internal sealed class ConnectionTable(Action<ConnectionEvent> notify) : IDisposa
     private readonly Dictionary<(string Silo, int Lane), ControlChannel> _lanes = [];
 
     /// <summary>Also has the connections that a stopping silo keeps until its last reply.</summary>
-    private readonly HashSet<RequestConnection> _all = [];
+    private readonly Dictionary<RequestConnection, IPEndPoint> _all = [];
     private bool _isDisposed;
 
     public bool IsConnected => Find(static _ => true).Length > 0;
 
     /// <summary>Takes ownership of a connection, and closes it if its lane already has one.</summary>
-    public void Add(RequestConnection connection, int lane)
+    public void Add(RequestConnection connection, int lane, IPEndPoint address)
     {
         bool isAdded;
         lock (_lock)
@@ -41,7 +42,7 @@ internal sealed class ConnectionTable(Action<ConnectionEvent> notify) : IDisposa
             if (isAdded)
             {
                 _lanes[(connection.Silo!, lane)] = new ControlChannel(connection);
-                _all.Add(connection);
+                _all.Add(connection, address);
             }
         }
 
@@ -80,16 +81,20 @@ internal sealed class ConnectionTable(Action<ConnectionEvent> notify) : IDisposa
     /// <summary>Makes each connection find out whether its silo still responds. An idle one would never notice.</summary>
     public void PingAll() => Array.ForEach(Find(static _ => true), static channel => channel.Ping());
 
+    /// <summary>Closes the connections to all other addresses.</summary>
+    public void KeepOnly(IPEndPoint[] addresses)
+    {
+        RequestConnection[] others;
+        lock (_lock)
+            others = [.. _all.Keys.Where(connection => !addresses.Contains(_all[connection]))];
+        Array.ForEach(others, Close);
+    }
+
     public void Dispose()
     {
-        RequestConnection[] all;
         lock (_lock)
-        {
             _isDisposed = true;
-            all = [.. _all];
-        }
-
-        Array.ForEach(all, Close);
+        KeepOnly([]);
     }
 
     private static void Close(RequestConnection connection) =>

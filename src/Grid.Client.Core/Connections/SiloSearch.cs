@@ -30,6 +30,7 @@ internal sealed class SiloSearch(
     private static readonly TimeSpan SlowAttempt = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ResolvePeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ConnectedResolvePeriod = TimeSpan.FromSeconds(5);
     private static readonly Backoff OutageBackoff = Backoff.FromMilliseconds(25, 400);
     private static readonly Backoff RefusalBackoff = Backoff.FromMilliseconds(500, 5000);
     private static readonly Backoff LostSiloBackoff = Backoff.FromMilliseconds(250, 5000);
@@ -107,12 +108,10 @@ internal sealed class SiloSearch(
                 BeginOutage();
             _isConnected = isConnected;
             _silos = routes?.Silos.ToDictionary(static silo => silo.Name, silo => _silos.GetValueOrDefault(silo.Name) ?? new()) ?? [];
-            if (!isConnected)
-            {
+            if (!isConnected || !target.Discovery)
                 ResolveIfDue();
+            if (!isConnected)
                 DialSeeds();
-            }
-
             if (routes is null)
                 return;
             foreach (SiloEntry silo in target.Discovery ? (isConnected ? wanted : routes.Silos) : wanted.Where(IsConfigured))
@@ -141,7 +140,7 @@ internal sealed class SiloSearch(
     {
         if (!_resolving.IsCompleted || Now < _resolveAt)
             return;
-        _resolveAt = Now + ResolvePeriod;
+        _resolveAt = Now + (_isConnected is true ? ConnectedResolvePeriod : ResolvePeriod);
         _resolving = Task.Run(ResolveAsync, CancellationToken.None);
     }
 
@@ -155,6 +154,10 @@ internal sealed class SiloSearch(
                 _seeds = seeds.Distinct().ToDictionary(static seed => seed, seed => _seeds.GetValueOrDefault(seed) ?? new());
                 _resolveFailure = seeds.Length == 0 ? new IOException("there is no gateway address") : null;
             }
+
+            // An operator moves clients to a standby by changing the addresses of a name.
+            if (!target.Discovery && seeds.Length > 0)
+                table.KeepOnly(Array.ConvertAll(seeds, static seed => seed.Address));
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
@@ -179,7 +182,7 @@ internal sealed class SiloSearch(
     }
 
     private Task DialSeed(Seed seed, Attempts attempts) =>
-        Dial(attempts, lane: 0, cancellation => dialer.ConnectToAnyAsync(seed.Address, () => ListPeersOf(seed), cancellation));
+        Dial(attempts, seed.Address, lane: 0, cancellation => dialer.ConnectToAnyAsync(seed.Address, () => ListPeersOf(seed), cancellation));
 
     /// <summary>The two families of a name vote apart, because a silo listens on only one of them.</summary>
     private IPEndPoint[] ListPeersOf(Seed seed)
@@ -200,7 +203,7 @@ internal sealed class SiloSearch(
             if (table.FindOpen(silo.Name, lane) is not null)
                 continue;
             int? named = lanes > 1 ? lane : null;
-            _ = Dial(attempts, lane, cancellation => dialer.ConnectToSiloAsync(address, silo.Name, named, cancellation));
+            _ = Dial(attempts, address, lane, cancellation => dialer.ConnectToSiloAsync(address, silo.Name, named, cancellation));
 
             // An address that may be unreachable gets one attempt, not one for each lane.
             if (!attempts.WasReached || attempts.Failures > 0)
@@ -253,7 +256,7 @@ internal sealed class SiloSearch(
         }
     }
 
-    private Task Dial(Attempts attempts, int lane, Func<CancellationToken, Task<RequestConnection>> connect)
+    private Task Dial(Attempts attempts, IPEndPoint address, int lane, Func<CancellationToken, Task<RequestConnection>> connect)
     {
         lock (_lock)
         {
@@ -261,17 +264,17 @@ internal sealed class SiloSearch(
             attempts.StartedAt = Now;
         }
 
-        return Task.Run(() => DialAsync(attempts, lane, connect), CancellationToken.None);
+        return Task.Run(() => DialAsync(attempts, address, lane, connect), CancellationToken.None);
     }
 
-    private async Task DialAsync(Attempts attempts, int lane, Func<CancellationToken, Task<RequestConnection>> connect)
+    private async Task DialAsync(Attempts attempts, IPEndPoint address, int lane, Func<CancellationToken, Task<RequestConnection>> connect)
     {
         using CancellationTokenSource timeout = new(ConnectionSlot.DefaultConnectTimeout, time);
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(closing, timeout.Token);
         Exception? failure = null;
         try
         {
-            table.Add(await connect(deadline.Token).ConfigureAwait(false), lane);
+            table.Add(await connect(deadline.Token).ConfigureAwait(false), lane, address);
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {

@@ -82,7 +82,10 @@ internal sealed record ConnectionText
     public IReadOnlyList<string> Failover { get; private init; } = [];
 
     /// <summary>Whether a client also connects to the addresses that the silos report, besides those in this string.</summary>
-    public bool Discovery { get; private init; } = true;
+    /// <remarks>It is off by default with a standby, because learned addresses would keep the client on the replaced cluster.</remarks>
+    public bool Discovery => ExplicitDiscovery ?? Failover.Count == 0;
+
+    private bool? ExplicitDiscovery { get; init; }
 
     /// <summary>The <see cref="Gateways"/>, or the address of <c>grid serve</c> on this machine if there are none.</summary>
     public IReadOnlyList<HostPort> GatewaysOrDefault => Gateways.Count > 0 ? Gateways : [new HostPort("127.0.0.1", GatewayPort)];
@@ -138,7 +141,7 @@ internal sealed record ConnectionText
                 "SERVICE" or "SERVICEID" when value.Length > 0 => read with { ServiceId = value },
                 "INSTALLATION" when value.Length > 0 => read with { Installation = value },
                 "FAILOVER" when value.Split(',', Trimmed) is [_, ..] names => read with { Failover = names },
-                "DISCOVERY" when bool.TryParse(value, out bool discovery) => read with { Discovery = discovery },
+                "DISCOVERY" when bool.TryParse(value, out bool discovery) => read with { ExplicitDiscovery = discovery },
                 _ => Unknown(read, i, ref problem),
             };
         }

@@ -83,6 +83,14 @@ internal sealed class OrleansIntegration : IOrleansIntegration
             };
         }
 
+        // The middleware may be what encrypts the connections, so it must not be skipped.
+        if (ClientConnectionHooks.HasApplicationMiddleware(services))
+        {
+            throw new InvalidOperationException(
+                "The application configures ClientConnectionOptions, but has no Orleans client that could run that middleware. Call " +
+                "UseOrleansClient(), and set Orleans:Clustering:ProviderType to Grid so that it uses Grid's connection string.");
+        }
+
         IConfiguration? configuration = services.GetService<IConfiguration>();
         string? connectionString = services.GetRequiredService<IOptions<GridClientOptions>>().Value.ConnectionString;
         ConnectionText text = ConnectionText.Read(connectionString, configuration);

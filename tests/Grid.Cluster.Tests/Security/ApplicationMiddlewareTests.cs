@@ -47,9 +47,10 @@ public sealed class ApplicationMiddlewareTests : IDisposable
         using IHost client = EmbeddedHost.Build(
             builder =>
             {
-                builder.AddGridClient();
+                builder.UseOrleansClient().AddGridClient();
                 builder.Services.PostConfigure<ClientConnectionOptions>(options => options.ConfigureConnection(Connect));
             },
+            "Orleans:Clustering:ProviderType=Grid",
             $"ConnectionStrings:grid={EmbeddedHost.GatewayOf(first)},{EmbeddedHost.GatewayOf(second)}",
             "Security:User=boss",
             "Security:UserPassword=secret");
@@ -78,6 +79,15 @@ public sealed class ApplicationMiddlewareTests : IDisposable
 
         await client.StopAsync(CancellationToken.None);
         await Task.WhenAll(EmbeddedHost.StopAsync(first), EmbeddedHost.StopAsync(second));
+    }
+
+    [Fact]
+    public async Task A_client_without_Orleans_refuses_to_skip_the_middleware()
+    {
+        using IHost client = EmbeddedHost.Build(builder =>
+            builder.AddGridClient().Services.Configure<ClientConnectionOptions>(options => options.ConfigureConnection(Connect)));
+        InvalidOperationException refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => client.StartAsync(Token));
+        Assert.Contains("UseOrleansClient()", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client;
+using Grid.Client.Hosting;
 using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Security;
@@ -38,8 +39,12 @@ public sealed class ClientLimitTests
             "Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=1", "Grid:ClientRequestsMax=1");
         await silo.StartAsync(Token);
 
-        // Without shared bundles, the client opens no direct connection, so it has one account.
-        using IHost client = EmbeddedHost.Build(static builder => builder.AddGridClient(static options => options.BundlesInFlightMax = 0), $"ConnectionStrings:grid={EmbeddedHost.GatewayOf(silo)}");
+        // The client makes only grain calls, whose account the filter finds.
+        using IHost client = EmbeddedHost.Build(
+            static builder => builder.UseOrleansClient().AddGridClient(static options => options.BundlesInFlightMax = 0),
+            "Orleans:Clustering:ProviderType=Grid",
+            $"ConnectionStrings:grid={EmbeddedHost.GatewayOf(silo)}");
+        client.Services.GetRequiredService<CarrierOptions>().UsesGrainCalls = true;
         await client.StartAsync(Token);
         IKeyspace<int, int> keyspace = EmbeddedHost.GridOf(client).GetKeyspace<int, int>("orders");
 

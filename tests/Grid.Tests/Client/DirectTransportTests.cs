@@ -103,6 +103,26 @@ public sealed class DirectTransportTests : IGatewayDialer, IDisposable
     }
 
     [Fact]
+    public async Task Without_discovery_a_client_leaves_an_address_that_its_name_has_lost()
+    {
+        int port = 1;
+        FakeTimeProvider time = new();
+        using ConnectionTable table = new(static _ => { });
+        ClusterTarget target = TargetOf() with { Discovery = false, ResolveAsync = () => Task.FromResult<Seed[]>([new(Loopback(port))]) };
+        SiloSearch search = new(target, this, table, time, static () => { }, Token);
+        foreach (string silo in (string[])["1", "2"])
+        {
+            await UntilAsync($"only silo {silo} is connected", () =>
+            {
+                search.Step(Describe(silo), Silos);
+                time.Advance(TimeSpan.FromMilliseconds(100));
+                return table.OnePerSilo() is [var only] && only.Connection.Silo == silo;
+            });
+            port++;
+        }
+    }
+
+    [Fact]
     public async Task A_name_whose_silo_listens_only_on_IPv6_is_reached()
     {
         _siloAt = static port => port == ProxyPort ? null : $"{port}";
