@@ -1,5 +1,6 @@
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
+using Grid.Client.Operations;
 using Grid.Client.Queries;
 using Grid.Client.Queries.Linq;
 using Grid.Formats.Queries;
@@ -160,7 +161,8 @@ public partial class QueryResults<T>
     /// <summary>Returns the first result.</summary>
     /// <param name="cancellationToken">Cancels the query.</param>
     /// <exception cref="InvalidOperationException">There is none.</exception>
-    public ValueTask<T> FirstAsync(CancellationToken cancellationToken = default) => Head(1).FirstAsync(cancellationToken);
+    public ValueTask<T> FirstAsync(CancellationToken cancellationToken = default) =>
+        CallbackContext.Start(() => Head(1).FirstAsync(cancellationToken));
 
     /// <summary>Returns the first result that satisfies a predicate.</summary>
     /// <inheritdoc cref="CountAsync(Expression{Func{T, bool}}, CancellationToken)"/>
@@ -170,7 +172,8 @@ public partial class QueryResults<T>
 
     /// <summary>Returns the first result, or the default value if there is none.</summary>
     /// <param name="cancellationToken">Cancels the query.</param>
-    public ValueTask<T?> FirstOrDefaultAsync(CancellationToken cancellationToken = default) => Head(1).FirstOrDefaultAsync(cancellationToken);
+    public ValueTask<T?> FirstOrDefaultAsync(CancellationToken cancellationToken = default) =>
+        CallbackContext.Start(() => Head(1).FirstOrDefaultAsync(cancellationToken));
 
     /// <summary>Returns the first result that satisfies a predicate, or the default value if there is none.</summary>
     /// <inheritdoc cref="CountAsync(Expression{Func{T, bool}}, CancellationToken)"/>
@@ -183,7 +186,7 @@ public partial class QueryResults<T>
     /// <param name="cancellationToken">Cancels the query.</param>
     public ValueTask<T> FirstOrDefaultAsync(
         Expression<Func<T, bool>> predicate, T defaultValue, CancellationToken cancellationToken = default) =>
-        Where(predicate).Head(1).FirstOrDefaultAsync(defaultValue, cancellationToken);
+        CallbackContext.Start(() => Where(predicate).Head(1).FirstOrDefaultAsync(defaultValue, cancellationToken));
 
     /// <summary>Returns the last result.</summary>
     /// <inheritdoc cref="FirstAsync(CancellationToken)"/>
@@ -207,7 +210,7 @@ public partial class QueryResults<T>
     /// <param name="defaultValue">The value to return if there is no result.</param>
     /// <param name="cancellationToken">Cancels the query.</param>
     public ValueTask<T> LastOrDefaultAsync(T defaultValue, CancellationToken cancellationToken = default) =>
-        Reverse().Head(1).FirstOrDefaultAsync(defaultValue, cancellationToken);
+        CallbackContext.Start(() => Reverse().Head(1).FirstOrDefaultAsync(defaultValue, cancellationToken));
 
     /// <summary>Returns the last result that satisfies a predicate, or a given value if there is none.</summary>
     /// <inheritdoc cref="FirstOrDefaultAsync(Expression{Func{T, bool}}, T, CancellationToken)"/>
@@ -218,7 +221,8 @@ public partial class QueryResults<T>
     /// <summary>Returns the only result.</summary>
     /// <param name="cancellationToken">Cancels the query.</param>
     /// <exception cref="InvalidOperationException">There is none, or more than one.</exception>
-    public ValueTask<T> SingleAsync(CancellationToken cancellationToken = default) => Head(2).SingleAsync(cancellationToken);
+    public ValueTask<T> SingleAsync(CancellationToken cancellationToken = default) =>
+        CallbackContext.Start(() => Head(2).SingleAsync(cancellationToken));
 
     /// <summary>Returns the only result that satisfies a predicate.</summary>
     /// <inheritdoc cref="CountAsync(Expression{Func{T, bool}}, CancellationToken)"/>
@@ -229,7 +233,8 @@ public partial class QueryResults<T>
     /// <summary>Returns the only result, or the default value if there is none.</summary>
     /// <param name="cancellationToken">Cancels the query.</param>
     /// <exception cref="InvalidOperationException">There is more than one.</exception>
-    public ValueTask<T?> SingleOrDefaultAsync(CancellationToken cancellationToken = default) => Head(2).SingleOrDefaultAsync(cancellationToken);
+    public ValueTask<T?> SingleOrDefaultAsync(CancellationToken cancellationToken = default) =>
+        CallbackContext.Start(() => Head(2).SingleOrDefaultAsync(cancellationToken));
 
     /// <summary>Returns the only result that satisfies a predicate, or the default value if there is none.</summary>
     /// <inheritdoc cref="CountAsync(Expression{Func{T, bool}}, CancellationToken)"/>
@@ -242,7 +247,7 @@ public partial class QueryResults<T>
     /// <exception cref="InvalidOperationException">There is more than one.</exception>
     public ValueTask<T> SingleOrDefaultAsync(
         Expression<Func<T, bool>> predicate, T defaultValue, CancellationToken cancellationToken = default) =>
-        Where(predicate).Head(2).SingleOrDefaultAsync(defaultValue, cancellationToken);
+        CallbackContext.Start(() => Where(predicate).Head(2).SingleOrDefaultAsync(defaultValue, cancellationToken));
 
     /// <summary>Returns the first result with the lowest key other than null.</summary>
     /// <typeparam name="TMember">The type of the key.</typeparam>
@@ -329,7 +334,7 @@ public partial class QueryResults<T>
     private IAsyncEnumerable<T> Head(int count) => Take(count).AsAsyncEnumerable();
 
     private ValueTask<bool> AnyAsync(QueryBuilder query, CancellationToken token) =>
-        Source.ReadRowsAsync(query.Take(1).KeysOnly() with { Order = [] }, [], token).AnyAsync(token);
+        CallbackContext.Start(() => Source.ReadRowsAsync(query.Take(1).KeysOnly() with { Order = [] }, [], token).AnyAsync(token));
 
     private async ValueTask<T?> ExtremeAsync(LambdaExpression keySelector, object? comparer, bool isMax, CancellationToken token)
     {

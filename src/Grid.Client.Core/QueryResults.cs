@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Text.Json;
 using Grid.Client.Keyspaces;
+using Grid.Client.Operations;
 using Grid.Client.Queries;
 using Grid.Client.Serialization;
 using Grid.Formats.Queries;
@@ -50,6 +51,7 @@ public partial class QueryResults<T> : IAsyncEnumerable<T>
     /// <exception cref="ArgumentException">The token is invalid or belongs to another query.</exception>
     public async ValueTask<QueryPage<T>> ToPageAsync(int size, string? continuationToken = null, CancellationToken cancellationToken = default)
     {
+        CallbackContext.Enter();
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(size);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(size, MaxPageSize);
         PageToken start = continuationToken is null ? new([], 0) : PageToken.Parse(continuationToken, Builder)

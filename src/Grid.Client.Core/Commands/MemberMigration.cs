@@ -1,3 +1,4 @@
+using Grid.Client.Operations;
 using Grid.Client.Serialization;
 
 namespace Grid.Client.Commands;
@@ -66,6 +67,7 @@ internal static class MemberMigration
     private static async ValueTask<KeyMigrationResult> RunAsync<T>(
         GridCollection collection, Func<IAsyncEnumerable<byte[]>> scan, Move move)
     {
+        CallbackContext.Enter();
         CommandChannel channel = collection.Channel;
         if (channel.MemberEncoding != KeyEncoding.Normalized)
         {

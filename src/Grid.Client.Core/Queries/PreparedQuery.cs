@@ -1,4 +1,5 @@
 using Grid.Client.Keyspaces;
+using Grid.Client.Operations;
 using Grid.Formats.Binary;
 using Grid.Formats.Queries;
 
@@ -40,6 +41,7 @@ internal sealed record PreparedQuery(KeyspaceCalls Calls, CallOptions Options, Q
     /// <summary>Returns the condition that an entry is among the results that a <c>Take</c> or <c>Skip</c> keeps.</summary>
     private static async Task<Term> KeyFilterAsync(KeyspaceCalls calls, CallOptions options, QueryBuilder source, CancellationToken token)
     {
+        CallbackContext.Enter();
         Stack<QueryBuilder> steps = new();
         for (QueryBuilder? step = source; step is not null; step = step.Source)
             steps.Push(step);

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Operations;
 
 namespace Grid.WorkQueues.Storage;
 
@@ -9,6 +10,7 @@ internal static class JobListing
 
     public static async Task<IReadOnlyList<JobInfo>> GetWaitingAsync(QueueStore store, int count, CancellationToken token)
     {
+        CallbackContext.Enter();
         StreamEntryId delivered = await QueueStore.ReadLastDeliveredAsync(store.Jobs, token).ConfigureAwait(false);
         List<JobInfo> jobs = await store.Jobs.ScanAsync(delivered, Math.Min(count, PageSize), default, token)
             .Take(count)

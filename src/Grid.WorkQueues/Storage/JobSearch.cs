@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Operations;
 
 namespace Grid.WorkQueues.Storage;
 
@@ -44,6 +45,7 @@ internal sealed class JobSearch(QueueStore store)
     /// <summary>Seeks to the ID, with which a member begins. Only corrupt members, whose ID is empty, can be anywhere.</summary>
     private async Task<FoundJob?> FindDelayedAsync(Guid id, CancellationToken token)
     {
+        CallbackContext.Enter();
         IAsyncEnumerable<ScoredMember<byte[]>> candidates = id == Guid.Empty
             ? store.Delayed.ScanAsync(PageSize, default, token)
             : StoredJob.PrefixesOf(id).ToAsyncEnumerable().SelectMany(prefix => store.Delayed.SeekAsync(prefix, token).Take(1));
@@ -78,6 +80,7 @@ internal sealed class JobSearch(QueueStore store)
     /// <summary>Follows a job's way through the collections. A job that moves back gets a new entry, which the next pass reads.</summary>
     private async Task<FoundJob?> ScanAsync(Guid id, CancellationToken token)
     {
+        CallbackContext.Enter();
         StreamEntryId searched = default;
         for (int pass = 0; pass < MaxPasses; pass++)
         {

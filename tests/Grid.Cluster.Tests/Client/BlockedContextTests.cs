@@ -48,7 +48,8 @@ public sealed class BlockedContextTests(EmbeddedSilo silo) : IClassFixture<Embed
         {
             ["set"] = () => keys.SetAsync("a", "1").AsTask(),
             ["get"] = () => keys.GetAsync("a").AsTask(),
-            ["scan"] = () => keys.ScanAsync().ToListAsync().AsTask(),
+            ["scan"] = () => ScanAsync(keys),
+            ["query"] = () => grid.GetKeyspace<string, Item>("items").Query().FirstOrDefaultAsync().AsTask(),
             ["update"] = () => keys.UpdateAsync("a", static _ => SynchronizationContext.Current is null ? "2" : null!).AsTask(),
             ["get or add"] = () => keys.GetOrAddAsync("b", "value", static (value, _) => YieldAsync(value)).AsTask(),
             ["raw get or add"] = () => raw.GetOrAddAsync("b"u8.ToArray(), new byte[1], static (value, _) => YieldAsync(value)).AsTask(),
@@ -57,9 +58,16 @@ public sealed class BlockedContextTests(EmbeddedSilo silo) : IClassFixture<Embed
             ["topic"] = () => grid.GetTopic<string>("topic").PublishAsync("a").AsTask(),
             ["lock"] = () => LockAsync(grid),
             ["work queue"] = () => grid.GetWorkQueue<string>("jobs").EnqueueAsync("a").AsTask(),
+            ["job search"] = async () => await grid.GetWorkQueue("jobs").GetJobAsync(Guid.NewGuid()).ConfigureAwait(false),
             ["distributed cache"] = () => services.GetRequiredService<IDistributedCache>().SetStringAsync("a", "1"),
             ["hybrid cache"] = () => hybrid.GetOrCreateAsync("a", static _ => new ValueTask<int>(1)).AsTask(),
         };
+    }
+
+    private static async Task ScanAsync(IKeyspace<string, string> keys)
+    {
+        await foreach (ScanEntry<string, string> entry in keys.ScanAsync().ConfigureAwait(false))
+            Assert.Equal("a", entry.Key);
     }
 
     private static async Task LockAsync(IGrid grid)
@@ -73,6 +81,8 @@ public sealed class BlockedContextTests(EmbeddedSilo silo) : IClassFixture<Embed
         await Task.Yield();
         return value;
     }
+
+    private sealed record Item(int Number);
 
     /// <summary>Counts the posts that would deadlock, and runs them elsewhere, so that the test fails instead of hanging.</summary>
     private sealed class BlockedContext : SynchronizationContext
