@@ -10,7 +10,7 @@ using Xunit;
 namespace Grid.Cluster.Tests.Packages;
 
 /// <summary>Tests consuming Grid as packages, as a tool and as project references.</summary>
-public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
+public sealed partial class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
 {
     private const string Program = """
         using Grid.Client;
@@ -85,18 +85,6 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         Assert.Contains(dependencies, dependency => dependency.Attribute("id")!.Value == "Grid.Client");
         Assert.All(dependencies, dependency => Assert.Equal($"[{version}]", dependency.Attribute("version")!.Value));
     }
-
-    [Theory]
-    [InlineData("Grid.Caching")]
-    [InlineData("Grid.EntityFrameworkCore")]
-    [InlineData("Grid.FusionCache")]
-    [InlineData("Grid.WorkQueues")]
-    public void An_integration_needs_only_the_client_without_Orleans(string name) => Assert.Equal(
-        ["Grid.Client.Core"],
-        Metadata(PackageOf(name)).Descendants()
-            .Where(static element => element.Name.LocalName == "dependency")
-            .Select(static dependency => dependency.Attribute("id")!.Value)
-            .Where(static id => id.StartsWith("Grid.", StringComparison.Ordinal) || id.Contains("Orleans", StringComparison.Ordinal)));
 
     /// <summary>With an older OpenIdConnect than JsonWebTokens, an application's bearer authentication finds no signing keys.</summary>
     [Fact]
@@ -270,10 +258,10 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
     }
 
     /// <summary>
-    /// Publishes and runs an application with warnings as errors. Package auditing is off, because its data changes daily and needs a
-    /// download.
+    /// Publishes an application with warnings as errors, and returns its path. Package auditing is off, because its data changes daily and
+    /// needs a download.
     /// </summary>
-    private async Task PublishAndRunAsync(string name, string reference)
+    private async Task<string> PublishAsync(string name, string references, string program, params string[] options)
     {
         string folder = workshop.Folder(
             name,
@@ -287,15 +275,21 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
                     <TreatWarningsAsErrors>true</TreatWarningsAsErrors>
                     <NuGetAudit>false</NuGetAudit>
                   </PropertyGroup>
-                  <ItemGroup>{reference}</ItemGroup>
+                  <ItemGroup>{references}</ItemGroup>
                 </Project>
                 """),
-            ("Program.cs", Program));
-        await workshop.RunAsync(folder, "dotnet", "publish", "-r", Workshop.Runtime, "-o", "out");
+            ("Program.cs", program));
+        await workshop.RunAsync(folder, "dotnet", ["publish", "-r", Workshop.Runtime, "-o", "out", .. options]);
+        return Path.Combine(folder, "out", "app");
+    }
+
+    private async Task PublishAndRunAsync(string name, string reference)
+    {
+        string program = await PublishAsync(name, reference, Program);
         int[] ports = Ports.Free(3);
         string output = await workshop.RunAsync(
-            folder,
-            Path.Combine(folder, "out", "app"),
+            workshop.Folder(name),
+            program,
             $"--Silo:SiloPort={ports[0]}",
             $"--Silo:GatewayPort={ports[1]}",
             $"--Grid:RespPort={ports[2]}",

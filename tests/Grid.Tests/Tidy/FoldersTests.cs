@@ -155,12 +155,20 @@ public sealed partial class FoldersTests
     public void Types_that_others_know_by_their_full_names_have_them() =>
         Assert.DoesNotContain(
             KeptNamespaces.Select(kept => $"{kept.Value}.{kept.Key}"),
-            static name => new[] { typeof(GridOptions), typeof(IGrid), typeof(ShardHost) }
+            static name => new[] { typeof(GridOptions), typeof(GridClusterClientExtensions), typeof(ShardHost) }
                 .All(type => type.Assembly.GetType(name) is null));
 
-    /// <summary>Grid.Standalone shares the namespaces and the diagram of Grid.Server.</summary>
-    private static IEnumerable<string> HomesOf(string project) =>
-        (project == Server ? [Server, "Grid.Standalone"] : new[] { project }).Select(static name => Path.Combine(Page.Root, "src", name));
+    /// <summary>Returns the directories of a project, and of the one that shares its namespaces and its diagram.</summary>
+    private static IEnumerable<string> HomesOf(string project)
+    {
+        string[] names = project switch
+        {
+            Server => [Server, "Grid.Standalone"],
+            "Grid.Client" => [project, "Grid.Client.Core"],
+            _ => [project],
+        };
+        return names.Select(static name => Path.Combine(Page.Root, "src", name));
+    }
 
     private static string[] DirectoriesOf(string project, string folder)
     {

@@ -22,7 +22,7 @@ public sealed class IntelliSenseTests
     private static readonly Assembly[] UserAssemblies =
     [
         typeof(IGrid).Assembly, typeof(GridOptions).Assembly, typeof(GridRateLimiter).Assembly, typeof(GridStreamOptions).Assembly,
-        typeof(GridGrainStorageOptions).Assembly,
+        typeof(GridGrainStorageOptions).Assembly, typeof(GridClusterClientExtensions).Assembly,
     ];
 
     [Fact]

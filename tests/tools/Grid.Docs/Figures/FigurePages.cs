@@ -28,6 +28,7 @@ internal static class FigurePages
         ("peak", "peak", FigureTables.Peak),
         ("same-client", "same-client", FigureTables.SameClient),
         ("calls", "calls", FigureTables.Calls),
+        ("client", "client", FigureTables.Client),
         ("failover", "failover", FigureTables.Failover),
         ("memory", "memory", FigureTables.Memory),
         ("restore", "restore", FigureTables.Restore),

@@ -254,6 +254,22 @@ internal static class FigureTables
         return table;
     }
 
+    public static Table<JsonElement> Client(JsonElement[] reports)
+    {
+        ILookup<string, JsonElement> runs = reports.Single().Items().ToLookup(static run => run.Text("client"));
+        Table<JsonElement> table = new(
+            "One call, mutual TLS", ("Grid", runs["grid"]), ("Grid, Native AOT", runs["grid-aot"]), ("StackExchange.Redis", runs["redis"]))
+        {
+            Ratios = [("Grid / StackExchange.Redis", 0, 2), ("With Native AOT", 1, 2)],
+        };
+        table.Add("Lines of code", static run => run.Number("lines"));
+        table.Add("Packages", static run => run.Number("packages"));
+        table.Add("Published files, MiB", static run => run.Number("outputBytes") / (1 << 20));
+        table.Add("CPU time, ms", static run => 1000 * run.Number("cpuSeconds"));
+        table.Add("Peak memory, MiB", static run => run.Number("residentBytes") / (1 << 20));
+        return table;
+    }
+
     public static Table<JsonElement> Backup(JsonElement[] reports)
     {
         ILookup<bool, JsonElement> rounds = reports.Single().Items().ToLookup(static round => round.GetProperty("backup").GetBoolean());
