@@ -1,3 +1,4 @@
+using Grid.Client.Compatibility;
 using Grid.Client.Connections;
 using Grid.Client.Hosting;
 using Grid.Client.Pipelines;
@@ -131,7 +132,7 @@ public static class GridClientExtensions
         if (orleans?.FindGrainCarrier(provider) is { } carrier)
             return GridFactory.Create(options, carrier, provider);
         ClusterTarget target = orleans?.FindTarget(provider)
-            ?? ClusterTarget.Of(ConnectionText.Read(options.ConnectionString, configuration), provider);
+            ?? ClusterTargets.Of(ConnectionText.Read(options.ConnectionString, configuration), provider);
         return GridFactory.CreateDirect(options, target, provider.GetRequiredService<ClusterSecurity>(), provider);
     }
 

@@ -66,7 +66,7 @@ public sealed class GridConnection : IGrid, IAsyncDisposable
         GridClientOptionsValidator.ThrowIfInvalid(options);
         LogServices services = new(loggerFactory);
         ConnectionText text = ConnectionText.ParseForClient(options.ConnectionString, "The connection string");
-        ClusterTarget target = ClusterTarget.Of(text, services) with { Setting = "the connection string" };
+        ClusterTarget target = ClusterTargets.Of(text, services) with { Setting = "the connection string" };
         GridClient client = GridFactory.CreateDirect(options, target, GridFactory.CreateSecurity(security ?? new(), services), services);
         try
         {

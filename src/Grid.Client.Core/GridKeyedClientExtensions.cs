@@ -75,7 +75,7 @@ public static class GridKeyedClientExtensions
         string text = options.ConnectionString
             ?? services.GetService<IConfiguration>()?.GetConnectionString(name)
             ?? throw GridClientExtensions.MissingConnectionString(name);
-        ClusterTarget target = ClusterTarget.Of(ConnectionText.ParseForClient(text, setting), services) with { Setting = setting };
+        ClusterTarget target = ClusterTargets.Of(ConnectionText.ParseForClient(text, setting), services) with { Setting = setting };
         return GridFactory.CreateDirect(options, target, GridFactory.CreateSecurity(security, services), services);
     }
 }

@@ -3,7 +3,6 @@ using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using Grid.Client.Queries;
 using Grid.Client.Queries.Linq;
-using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client;

@@ -60,7 +60,7 @@ public static class GridSeparateClientExtensions
 
         // The Orleans section, which can name a connection string, describes the application's cluster.
         string? text = options.ConnectionString ?? configuration?.GetConnectionString(ConnectionText.Name);
-        ClusterTarget target = ClusterTarget.Of(ConnectionText.ParseForClient(text, $"ConnectionStrings:{ConnectionText.Name}"), services);
+        ClusterTarget target = ClusterTargets.Of(ConnectionText.ParseForClient(text, $"ConnectionStrings:{ConnectionText.Name}"), services);
         return GridFactory.CreateDirect(options, target, GridFactory.CreateSecurity(security, services), services);
     }
 }

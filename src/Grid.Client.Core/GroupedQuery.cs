@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using Grid.Client.Queries;
-using Grid.Client.Serialization;
 
 namespace Grid.Client;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
-using Grid.Client.Serialization;
 
 namespace Grid.Client;
 

@@ -4,7 +4,6 @@ using System.Text.Json;
 using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
 using Grid.Client.Queries;
-using Grid.Client.Serialization;
 using Grid.Formats.Queries;
 
 namespace Grid.Client;

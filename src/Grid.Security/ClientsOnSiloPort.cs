@@ -1,4 +1,4 @@
-using Grid.Client.Connections;
+using Grid.Client.Compatibility;
 using Grid.Client.OrleansInternals;
 using Grid.Client.Security;
 using Grid.Security.OrleansInternals;

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Serialization;
+using Grid.Client.Serialization.RoundTrips;
 using Microsoft.Extensions.Caching.Hybrid;
 
 namespace Grid.Caching.Hybrid;

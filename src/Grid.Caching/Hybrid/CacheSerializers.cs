@@ -6,6 +6,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Grid.Client;
 using Grid.Client.Serialization;
 using Grid.Client.Serialization.RoundTrips;
 using Grid.Client.TypeChanges;

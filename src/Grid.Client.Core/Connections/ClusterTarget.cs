@@ -1,6 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
-using Grid.Client.Hosting;
 using Grid.Client.Security;
 
 namespace Grid.Client.Connections;
@@ -17,50 +15,12 @@ internal readonly record struct Seed(IPEndPoint Address, bool IsAlternate = fals
 /// <param name="Where">Describes those addresses, for messages.</param>
 internal sealed record ClusterTarget(string ClusterId, ClusterChoice Choice, Func<Task<Seed[]>> ResolveAsync, string Where)
 {
-    /// <inheritdoc cref="ConnectionText.Discovery"/>
+    /// <summary>Whether the client also connects to the addresses that the silos report.</summary>
     public bool Discovery { get; init; } = true;
 
     /// <summary>Whether nothing names an address, so that the client tries the default.</summary>
     public bool IsDefault { get; init; }
 
     /// <summary>Where the application sets the address, for messages.</summary>
-    public string Setting { get; init; } = $"ConnectionStrings:{ConnectionText.Name}";
-
-    /// <summary>Returns the target of a connection string.</summary>
-    public static ClusterTarget Of(ConnectionText text, IServiceProvider services)
-    {
-        IReadOnlyList<HostPort> gateways = text.GatewaysOrDefault;
-        HostLookup lookup = new(HostNames.ResolveBothAsync);
-        ClusterChoice choice =
-            new(new RequiredInstallation(text.Installation) { Failover = text.Failover }, GridFactory.LoggersOf(services));
-        string where = string.Join(", ", gateways);
-        if (text is { Gateways.Count: 0, Silos.Count: > 0 })
-            where += " (the default, because the connection string has silos= but no gateways=)";
-        return new ClusterTarget(text.ClusterId ?? ConnectionText.DefaultId, choice, () => ResolveAllAsync(gateways, lookup), where)
-        {
-            Discovery = text.Discovery,
-            IsDefault = text.Gateways.Count == 0,
-        };
-    }
-
-    /// <exception cref="SocketException">No name has an address.</exception>
-    private static async Task<Seed[]> ResolveAllAsync(IReadOnlyList<HostPort> gateways, HostLookup lookup)
-    {
-        Task<HostAddresses>[] lookups = [.. gateways.Select(gateway => lookup.ResolveAsync(gateway.Host, CancellationToken.None))];
-        List<Seed> seeds = [];
-        SocketException? unknown = null;
-        for (int i = 0; i < lookups.Length; i++)
-        {
-            HostAddresses answer = await lookups[i].ConfigureAwait(false);
-            unknown ??= answer.Failure;
-            bool hasIPv4 = Array.Exists(answer.Addresses, static address => address.AddressFamily == AddressFamily.InterNetwork);
-            foreach (IPAddress address in answer.Addresses)
-            {
-                IPEndPoint endpoint = OwnHostName.OfListener(gateways[i].Host, new IPEndPoint(address, gateways[i].Port));
-                seeds.Add(new Seed(endpoint, hasIPv4 && address.AddressFamily != AddressFamily.InterNetwork));
-            }
-        }
-
-        return seeds.Count == 0 && unknown is not null ? throw unknown : [.. seeds];
-    }
+    public string Setting { get; init; } = "ConnectionStrings:grid";
 }

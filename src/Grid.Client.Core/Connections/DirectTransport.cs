@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Grid.Client.Compatibility;
 using Grid.Client.Contracts;
 using Grid.Client.Control;
 using Grid.Client.Routes;
@@ -64,6 +65,8 @@ internal sealed partial class DirectTransport : IGridTransport, IShardTransport
     {
         _target = target;
         _time = time;
+
+        // Operators filter by this category.
         _logger = loggers.CreateLogger("Grid.Client.Hosting.OwnClient");
         _table = new ConnectionTable(OnEvent);
         _search = new SiloSearch(target, dialer, _table, time, () => OnEvent(ConnectionEvent.Dialed), _closing.Token);

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using Grid.Client.Hosting;
+using Grid.Client.Compatibility;
 using Grid.Client.Security;
 using Grid.Transport;
 using Grid.Transport.Connections;

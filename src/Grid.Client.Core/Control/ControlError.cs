@@ -1,6 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Serialization;
-
 namespace Grid.Client.Control;
 
 /// <summary>An exception in a control reply, which the client throws with the same type.</summary>
@@ -40,14 +37,4 @@ internal sealed record ControlError(string Type, string Message, string? Keyspac
 
     private static string? DetailOf(GridException error) =>
         (error as GridCommandException)?.Code ?? (error as GridDuplicateException)?.Index;
-}
-
-/// <summary>Writes the exceptions inside of replies as <see cref="ControlError"/>.</summary>
-internal sealed class ControlErrorConverter : JsonConverter<GridException>
-{
-    public override GridException Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-        JsonSerializer.Deserialize(ref reader, ControlJson.Default.ControlError)!.ToGridException();
-
-    public override void Write(Utf8JsonWriter writer, GridException value, JsonSerializerOptions options) =>
-        JsonSerializer.Serialize(writer, ControlError.Of(value), ControlJson.Default.ControlError);
 }

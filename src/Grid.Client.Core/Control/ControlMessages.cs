@@ -1,7 +1,6 @@
 using System.Text.Json.Serialization;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Routes;
 
 namespace Grid.Client.Control;
 
@@ -59,19 +58,36 @@ internal sealed record KeyspaceCall(
 /// <param name="Requests">The requests to execute.</param>
 internal sealed record TopicCall(long Session, TopicRequest[]? Requests = null);
 
+/// <summary>A <see cref="TopicResult"/> in a control reply. Serializing its exception would need reflection.</summary>
+internal readonly record struct ControlResult(int Receivers, ControlError? Error = null)
+{
+    public static ControlResult Of(TopicResult result) => new(result.Receivers, result.Error is { } error ? ControlError.Of(error) : null);
+
+    public TopicResult ToResult() => new(Receivers, Error?.ToGridException());
+}
+
+/// <summary>A <see cref="TopicDelivery"/> in a control reply.</summary>
+internal readonly record struct ControlDelivery(
+    long Subscription, byte[]? Channel = null, byte[]? Payload = null, ControlError? Error = null)
+{
+    public static ControlDelivery Of(TopicDelivery delivery) =>
+        new(delivery.Subscription, delivery.Channel, delivery.Payload, delivery.Error is { } error ? ControlError.Of(error) : null);
+
+    public TopicDelivery ToDelivery() => new(Subscription, Channel, Payload, Error?.ToGridException());
+}
+
 /// <summary>The bodies of control frames. Property names are part of the wire format, and readers ignore unknown ones.</summary>
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Metadata,
-    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,
-    Converters = [typeof(ControlErrorConverter)])]
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault)]
 [JsonSerializable(typeof(ClusterInfo))]
 [JsonSerializable(typeof(ClusterRoutes))]
 [JsonSerializable(typeof(ControlError))]
 [JsonSerializable(typeof(KeyspaceCall))]
 [JsonSerializable(typeof(KeyspaceAnswer))]
 [JsonSerializable(typeof(TopicCall))]
-[JsonSerializable(typeof(TopicResult[]))]
-[JsonSerializable(typeof(TopicDelivery[]))]
+[JsonSerializable(typeof(ControlResult[]))]
+[JsonSerializable(typeof(ControlDelivery[]))]
 [JsonSerializable(typeof(byte[][]))]
 [JsonSerializable(typeof(string[]))]
 internal sealed partial class ControlJson : JsonSerializerContext;

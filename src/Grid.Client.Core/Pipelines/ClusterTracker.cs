@@ -1,4 +1,4 @@
-using Grid.Client.Connections;
+using Grid.Client.Compatibility;
 using Grid.Client.Contracts;
 using Grid.Client.Operations;
 using Grid.Client.Routes;

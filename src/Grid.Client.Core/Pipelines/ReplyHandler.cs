@@ -1,4 +1,4 @@
-using Grid.Client.Connections;
+using Grid.Client.Compatibility;
 using Grid.Client.Operations;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;

@@ -1,12 +1,6 @@
+using Grid.Client.Contracts;
+
 namespace Grid.Client.Routes;
-
-/// <summary>A silo's zone, and the shards of which it has a replica that can answer reads.</summary>
-internal interface ISiloReplicas
-{
-    string Zone { get; }
-
-    int[] Shards { get; }
-}
 
 /// <summary>Chooses the replicas that keep a client's gets in its zone.</summary>
 internal static class ZoneReplicas

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Grid.Client.Connections;
+using Grid.Client.Compatibility;
 using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Client.Security;

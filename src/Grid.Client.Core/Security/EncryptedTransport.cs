@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
 using Grid.Transport.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
@@ -51,7 +52,8 @@ internal static class EncryptedTransport
     public static async Task RunAsync(ConnectionContext context, ConnectionDelegate next, Func<Stream, Task<Stream>> encrypt)
     {
         IDuplexPipe open = context.Transport;
-        await using TlsPipe encrypted = await TlsPipe.OpenAsync(open, context.Abort, encrypt).ConfigureAwait(false);
+        TlsPipe encrypted = await TlsPipe.OpenAsync(open, context.Abort, encrypt).ConfigureAwait(false);
+        await using ConfiguredAsyncDisposable closing = encrypted.ConfigureAwait(false);
         context.Transport = encrypted;
         context.Features.Set(encrypted.Session);
         try

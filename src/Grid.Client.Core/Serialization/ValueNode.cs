@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
+using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.Client.Serialization;
 

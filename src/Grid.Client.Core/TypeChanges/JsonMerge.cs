@@ -1,5 +1,6 @@
 using System.Buffers;
 using Grid.Client.Serialization;
+using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.Client.TypeChanges;
 

@@ -1,4 +1,3 @@
-using Grid.Client.Routes;
 using Orleans.Concurrency;
 
 namespace Grid.Client.Contracts;

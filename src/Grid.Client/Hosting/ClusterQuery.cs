@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using Grid.Client.Connections;
+using Grid.Client.Compatibility;
 using Grid.Client.OrleansInternals;
 using Grid.Client.Security;
 using Microsoft.AspNetCore.Connections;

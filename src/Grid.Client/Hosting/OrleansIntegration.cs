@@ -94,7 +94,7 @@ internal sealed class OrleansIntegration : IOrleansIntegration
         IConfiguration? configuration = services.GetService<IConfiguration>();
         string? connectionString = services.GetRequiredService<IOptions<GridClientOptions>>().Value.ConnectionString;
         ConnectionText text = ConnectionText.Read(connectionString, configuration);
-        ClusterTarget target = ClusterTarget.Of(text, services);
+        ClusterTarget target = ClusterTargets.Of(text, services);
         clusterId = configuration?["Orleans:ClusterId"] ?? clusterId;
         if (text.ClusterId is null && clusterId != ClusterOptions.DefaultClusterId)
             target = target with { ClusterId = clusterId };

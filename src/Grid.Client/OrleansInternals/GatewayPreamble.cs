@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Grid.Client.Connections;
+using Grid.Client.Compatibility;
 using Orleans.Serialization;
 
 namespace Grid.Client.OrleansInternals;

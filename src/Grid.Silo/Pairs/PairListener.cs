@@ -1,5 +1,5 @@
 using System.Net;
-using Grid.Client.Connections;
+using Grid.Client.Compatibility;
 using Grid.Node.FullSync;
 using Grid.Node.Pairs;
 using Grid.Security;

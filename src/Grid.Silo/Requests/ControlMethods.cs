@@ -117,9 +117,11 @@ internal sealed class ControlMethods(
                 await topics.OpenAsync(call.Session);
                 return [];
             case ControlMethod.ExecuteTopics:
-                return Write(await topics.ExecuteAsync(call.Session, gate.Identify(caller), call.Requests ?? []), Json.TopicResultArray);
+                TopicResult[]? results = await topics.ExecuteAsync(call.Session, gate.Identify(caller), call.Requests ?? []);
+                return Write(results is null ? null : Array.ConvertAll(results, ControlResult.Of), Json.ControlResultArray);
             case ControlMethod.PollTopics:
-                return Write(await topics.PollAsync(call.Session, gate.Identify(caller)), Json.TopicDeliveryArray);
+                TopicDelivery[]? deliveries = await topics.PollAsync(call.Session, gate.Identify(caller));
+                return Write(deliveries is null ? null : Array.ConvertAll(deliveries, ControlDelivery.Of), Json.ControlDeliveryArray);
             default:
                 await topics.CloseAsync(call.Session);
                 return [];

@@ -114,7 +114,7 @@ public sealed class GridConnectionTests(EmbeddedSilo silo) : IClassFixture<Embed
 
         Task<RequestConnection> ConnectAsync(string cluster, string expected)
         {
-            ClusterTarget target = ClusterTarget.Of(ConnectionText.ParseForClient(cluster, "test"), services);
+            ClusterTarget target = ClusterTargets.Of(ConnectionText.ParseForClient(cluster, "test"), services);
             GatewayDialer dialer =
                 new(target, GridFactory.CreateSecurity(security, services), ThreadPoolWorkQueue.Instance, TimeProvider.System);
             return dialer.ConnectToSiloAsync(EmbeddedHost.GatewayOf(silo.Host), expected, lane: null, Token);

@@ -90,7 +90,7 @@ public sealed class OwnConnectionTests
 
         // A client would refresh its routes, which would also make the silo compare them.
         using ServiceProvider services = new ServiceCollection().BuildServiceProvider();
-        ClusterTarget target = ClusterTarget.Of(ConnectionText.ParseForClient(null, "none"), services);
+        ClusterTarget target = ClusterTargets.Of(ConnectionText.ParseForClient(null, "none"), services);
         GatewayDialer dialer = new(target, GridFactory.CreateSecurity(new(), services), ThreadPoolWorkQueue.Instance, TimeProvider.System);
         RequestConnection connection = await dialer.ConnectToAnyAsync(EmbeddedHost.GatewayOf(first), static () => [], Token);
         first.Services.GetRequiredService<ClientRoutes>().Refresh();

@@ -34,8 +34,8 @@ public sealed class ControlFormatTests
         AssertGolden(
             """{"Session":1,"Requests":[{"Kind":1,"Subscription":2,"Name":"AQ==","Payload":"","OmitsPatterns":true}]}""", Json.TopicCall);
         AssertGolden(
-            """[{"Receivers":1,"Error":{"Type":"GridException","Message":"m","Keyspace":"k","Shard":0}}]""", Json.TopicResultArray);
-        AssertGolden("""[{"Subscription":1,"Channel":"AQ==","Payload":""},{"Subscription":2}]""", Json.TopicDeliveryArray);
+            """[{"Receivers":1,"Error":{"Type":"GridException","Message":"m","Keyspace":"k","Shard":0}}]""", Json.ControlResultArray);
+        AssertGolden("""[{"Subscription":1,"Channel":"AQ==","Payload":""},{"Subscription":2}]""", Json.ControlDeliveryArray);
     }
 
     [Fact]

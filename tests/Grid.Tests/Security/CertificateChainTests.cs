@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Grid.Client;
-using Grid.Client.Hosting;
 using Grid.Client.Security;
 using Grid.Server.Configuration;
 using Grid.Testing;

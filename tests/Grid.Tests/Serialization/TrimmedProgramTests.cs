@@ -2,7 +2,6 @@ using System.Reflection;
 using System.Runtime.Loader;
 using System.Text;
 using Grid.Client;
-using Grid.Client.Serialization;
 using Grid.Tests.Pages;
 using Xunit;
 

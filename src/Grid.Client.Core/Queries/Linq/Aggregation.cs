@@ -4,7 +4,6 @@ using System.Linq.Expressions;
 using System.Reflection;
 using System.Text;
 using Grid.Client.Queries.Model;
-using Grid.Client.Serialization;
 using Grid.Formats.Binary;
 using Grid.Formats.Queries;
 

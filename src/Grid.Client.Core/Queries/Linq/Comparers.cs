@@ -5,7 +5,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Grid.Client.Queries.Model;
-using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Linq;
 

@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Reflection;
 using System.Security.Cryptography;
-using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Linq;
 

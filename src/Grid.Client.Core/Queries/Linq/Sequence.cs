@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
-using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Linq;
 

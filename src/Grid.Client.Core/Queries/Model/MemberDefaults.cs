@@ -3,7 +3,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
-using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Model;
 

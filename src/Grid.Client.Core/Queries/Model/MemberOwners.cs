@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Model;
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Text;
-using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Model;
 

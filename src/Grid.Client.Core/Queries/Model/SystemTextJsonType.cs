@@ -6,7 +6,6 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Grid.Client.Serialization;
 using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.Client.Queries.Model;

@@ -1,6 +1,7 @@
 using System.Buffers;
+using Grid.Client.Serialization.Binary;
 
-namespace Grid.Client.Serialization.Binary;
+namespace Grid.Client.Serialization;
 
 /// <summary>The Orleans format without Orleans. It writes exactly the bytes of Orleans, or refuses the value.</summary>
 /// <param name="fields">The codec of the type, or null for a type of which only the JSON values are supported.</param>

@@ -1,7 +1,6 @@
 using System.Net;
-using Grid.Client.Compatibility;
 
-namespace Grid.Client.Connections;
+namespace Grid.Client.Compatibility;
 
 /// <summary>Creates the exceptions for connections that fail until a setting or the deployment changes.</summary>
 internal static class Refusals

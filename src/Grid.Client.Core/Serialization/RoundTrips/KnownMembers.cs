@@ -6,9 +6,8 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Grid.Client.Serialization.RoundTrips;
 
-namespace Grid.Client.Serialization;
+namespace Grid.Client.Serialization.RoundTrips;
 
 /// <summary>A member of a JSON contract, which may be ignored or computed.</summary>
 /// <param name="Member">The member.</param>

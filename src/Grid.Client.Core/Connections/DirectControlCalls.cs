@@ -1,12 +1,12 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Grid.Client.Connections;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Control;
 using Grid.Client.Topics;
 using Grid.Transport;
 
-namespace Grid.Client.Control;
+namespace Grid.Client.Connections;
 
 /// <summary>Makes a client's control calls on its direct connections.</summary>
 internal sealed class DirectControlCalls(DirectTransport transport) : IControlCalls
@@ -75,7 +75,9 @@ internal sealed class DirectControlCalls(DirectTransport transport) : IControlCa
         {
             try
             {
-                return await channel.CallAsync(ControlMethod.ExecuteTopics, Write(requests), Json.TopicResultArray).ConfigureAwait(false);
+                ControlResult[]? results =
+                    await channel.CallAsync(ControlMethod.ExecuteTopics, Write(requests), Json.ControlResultArray).ConfigureAwait(false);
+                return results is null ? null : Array.ConvertAll(results, static result => result.ToResult());
             }
             catch (GridException unsent) when (unsent.IsRejected)
             {
@@ -84,7 +86,9 @@ internal sealed class DirectControlCalls(DirectTransport transport) : IControlCa
         }
 
         public async Task<TopicDelivery[]?> PollAsync() =>
-            await channel.CallAsync(ControlMethod.PollTopics, Write(), Json.TopicDeliveryArray).ConfigureAwait(false);
+            await channel.CallAsync(ControlMethod.PollTopics, Write(), Json.ControlDeliveryArray).ConfigureAwait(false) is { } deliveries
+                ? Array.ConvertAll(deliveries, static delivery => delivery.ToDelivery())
+                : null;
 
         public Task CloseAsync() => channel.CallAsync(ControlMethod.CloseTopics, Write());
 

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using Grid.Client.Security;
+using System.Runtime.CompilerServices;
 
-namespace Grid.Client.Hosting;
+namespace Grid.Client.Security;
 
 /// <summary>Finds out whether a certificate is why a client cannot connect.</summary>
 /// <remarks>
@@ -54,7 +54,8 @@ internal static class CertificateProbe
         string? rejected = null;
         try
         {
-            await using Stream encrypted = await security.ConnectAsync(open, $"{gateway}", cancellation).ConfigureAwait(false);
+            Stream encrypted = await security.ConnectAsync(open, $"{gateway}", cancellation).ConfigureAwait(false);
+            await using ConfiguredAsyncDisposable closing = encrypted.ConfigureAwait(false);
             rejected = $"silo {gateway} rejects this client's certificate {security.Description}. The silo's log has the reason. " +
                 "A silo port also rejects client certificates, so check that this is the gateway port";
             return await encrypted.ReadAsync(new byte[1], cancellation).ConfigureAwait(false) == 0 ? rejected : null;

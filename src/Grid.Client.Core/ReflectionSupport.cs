@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace Grid.Client.Serialization;
+namespace Grid.Client;
 
 /// <summary>Whether the client can inspect an application's types. It cannot in a trimmed program, which includes Native AOT.</summary>
 internal static class ReflectionSupport

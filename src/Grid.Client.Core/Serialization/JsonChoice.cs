@@ -2,7 +2,7 @@ using System.Collections;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Grid.Client.Serialization.Binary;
+namespace Grid.Client.Serialization;
 
 /// <summary>Decides which types are stored as JSON although Orleans has a codec for them. Its verdicts select stored bytes.</summary>
 internal static class JsonChoice
