@@ -23,8 +23,10 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     /// <summary>A replacement up to this size does not count as growth, so that bookkeeping still works when memory is full.</summary>
     private const int MaxFreeReplacementBytes = 64;
 
-    private readonly OpenCollection _draft = transaction.Store.CreateOpenCollection();
     private readonly PendingEdits _pending = new();
+
+    /// <summary>It is null until a collection of this shard is opened or created, because it is large.</summary>
+    private OpenCollection _draft = null!;
 
     /// <summary>Takes the place of <see cref="_draft"/> for a stored collection of another shard.</summary>
     private RemoteDraft? _remote;
@@ -183,6 +185,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
 
     internal void Open(in EntryView stored)
     {
+        _draft ??= transaction.Store.CreateOpenCollection();
         _draft.Open(stored);
         _pending.Reset();
         _hasNewEdits = false;
@@ -194,6 +197,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
 
     internal void Create(EntryType type)
     {
+        _draft ??= transaction.Store.CreateOpenCollection();
         _draft.Create(type);
         _pending.Reset();
         _hasNewEdits = false;

@@ -85,6 +85,18 @@ internal sealed partial class Entry
             (_type, _version, _expiry, _origin, _storedBytes) = (remote.Type, remote.Version, remote.Expiry, this, remote.StoredBytes);
     }
 
+    /// <summary>Takes over the working memory of an unchanged entry's collection, unless this entry has its own.</summary>
+    /// <remarks>The caller must no longer use the result of the other entry's <see cref="Find"/>.</remarks>
+    internal void ReuseCollectionOf(Entry? finished)
+    {
+        if (_collection is not null || finished?._collection is not { } collection)
+            return;
+        finished._collection = null;
+        finished._isCollectionOpen = false;
+        collection.Entry = this;
+        _collection = collection;
+    }
+
     /// <summary>Returns the change for a part. The entry must be changed.</summary>
     internal PartChange ExportChange() => new()
     {

@@ -108,7 +108,8 @@ internal sealed partial class Entry(Transaction transaction)
     /// <summary>Whether the call has read the stored string or required its version, so that its write is not based on an older one.</summary>
     internal bool IsObserved { get; set; }
 
-    internal Entry? NextWithSameHash { get; set; }
+    /// <summary>The next entry that a search of <see cref="OpenEntries"/> compares.</summary>
+    internal Entry? NextCandidate { get; set; }
 
     /// <summary>Returns the collection, or null if the entry does not exist.</summary>
     /// <exception cref="CommandException">The entry has another type.</exception>
@@ -240,7 +241,7 @@ internal sealed partial class Entry(Transaction transaction)
         _body.Clear(isReused);
         _patch?.Clear(isReused);
         (_stored, _change, _type, _isCollectionOpen, _expiry, _storedBytes) = (null, null, null, false, 0, 0);
-        (_version, NextWithSameHash, _origin, _isMoved, StagedKey, _events) = (0, null, null, false, null, null);
+        (_version, NextCandidate, _origin, _isMoved, StagedKey, _events) = (0, null, null, false, null, null);
         _collection?.Close();
         _remote?.Opened = null;
         _needsFetch = false;

@@ -50,6 +50,7 @@ internal static class KeyFetches
         Reader reader = new(request);
         reply.WriteVarInt(reader.Round);
         transaction.AbsentKeys.BeginFetch();
+        Entry? lastCollection = null;
         while (reader.MoveNext())
         {
             PartKey key = reader.Current;
@@ -58,7 +59,7 @@ internal static class KeyFetches
             else if (UniqueProbe.IsProbe(key.Keyspace, key.Key))
                 WriteProbe(transaction, transaction.OpenForPeer(key.Keyspace, key.Key, ignoresExpiry: false), reply);
             else if (transaction.Owns(key.Keyspace, key.Key))
-                Write(transaction, transaction.OpenForPeer(key.Keyspace, key.Key, reader.Flags.HasFlag(FetchFlags.IgnoresExpiry)), reader, reply);
+                Write(transaction, Open(transaction, reader, ref lastCollection), reader, reply);
             else
                 reply.WriteByte((byte)FetchedState.Misrouted);
         }
@@ -68,6 +69,17 @@ internal static class KeyFetches
 
     /// <summary>Enumerates the keys of a request. A key is marked as written if an earlier evaluation of the call changed it.</summary>
     public static Reader KeysOf(ReadOnlySpan<byte> request) => new(request);
+
+    /// <summary>A collection is read only until the next key, so all share the memory of one.</summary>
+    private static Entry Open(Transaction transaction, in Reader request, ref Entry? lastCollection)
+    {
+        PartKey key = request.Current;
+        Entry entry = transaction.OpenForPeer(key.Keyspace, key.Key, request.Flags.HasFlag(FetchFlags.IgnoresExpiry));
+        if (entry.Type is null or EntryType.String)
+            return entry;
+        entry.ReuseCollectionOf(lastCollection);
+        return lastCollection = entry;
+    }
 
     private static void WritePage(Transaction transaction, in Reader request, PooledBuffer reply)
     {

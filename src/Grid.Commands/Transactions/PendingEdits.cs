@@ -27,7 +27,7 @@ internal sealed class PendingEdits
 
     private const int InitialCapacity = 4;
 
-    private Edit[] _edits = new Edit[InitialCapacity];
+    private Edit[] _edits = [];
     private int _count;
 
     /// <summary>Whether these edits are the only difference between the stored items and the current ones.</summary>
@@ -48,7 +48,7 @@ internal sealed class PendingEdits
         if (!IsComplete)
             return;
         if (_count == _edits.Length)
-            Array.Resize(ref _edits, Math.Min(4 * _count, MaxEdits));
+            Array.Resize(ref _edits, Math.Clamp(4 * _count, InitialCapacity, MaxEdits));
         _edits[_count++] = edit.Kind switch
         {
             ItemEditKind.Insert => new Edit(edit.Rank, Width: 1, Growth: 1, position),
