@@ -69,6 +69,9 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     /// <summary>Whether the current command is neither nested nor one of a sequence.</summary>
     public bool IsWholeCall => _depth == 1 && !_call.IsSequence;
 
+    /// <summary>A number that changes with each <see cref="NextRandom"/>.</summary>
+    public ulong RandomState => _random;
+
     /// <inheritdoc cref="Transaction.NowMs"/>
     public long NowMs => transaction.NowMs;
 

@@ -160,6 +160,7 @@ internal static class RedisLibrary
         Transaction transaction = run.Context.Transaction;
         (long steps, long written) = (transaction.RemainingSteps, transaction.WrittenBytes);
         long misses = transaction.Remote?.Misses ?? 0;
+        ulong random = run.Context.RandomState;
         if (ScriptedCommands.Run(run, reply) is { } rejection)
             return Fail(a, Error(rejection), raisesErrors);
         budget.Spend(StepsPerCommand + (steps - transaction.RemainingSteps) + (transaction.WrittenBytes - written));
@@ -169,6 +170,8 @@ internal static class RedisLibrary
             return scout.Suspend(a);
         ReplyGuesses? guesses = view is not null && run.Scout is null ? run.Guesses : null;
         guesses?.CountCommand(view!);
+        if (hasMissed)
+            guesses!.CountMiss(run, hasChangedState: transaction.WrittenBytes != written || run.Context.RandomState != random);
         if (hasMissed && guesses!.TryGuess(view!, sandbox.Interpreter.Stack, run, out LuaValue guess))
             return a.Return(guess);
 

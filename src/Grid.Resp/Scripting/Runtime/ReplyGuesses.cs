@@ -26,11 +26,16 @@ internal sealed class ReplyGuesses(int arguments)
     private const int MaxCountedElements = 256;
     private const int MaxSites = 1024;
 
+    /// <summary>How often one read can miss in a row. A short loop may end by itself, and the script then finds other keys.</summary>
+    private const int MaxRepeatedMisses = 16;
+
     private Dictionary<int, Site>? _sites;
     private long _knownCommands;
     private long _knownElements;
     private long _voidCommands;
     private long _guesses;
+    private ulong _lastMiss;
+    private int _repeatedMisses;
 
     /// <summary>The number of guesses for a command that differed from the previous one at its place.</summary>
     private long _newGuesses;
@@ -44,6 +49,19 @@ internal sealed class ReplyGuesses(int arguments)
         if (view.IsComplete)
             _knownCommands++;
         else if (++_voidCommands > InitialVoidCommands + Allowance)
+            throw CommandException.NotFetched();
+    }
+
+    /// <summary>Counts a command that has missed. A loop that pages through a collection repeats its last read, and finds nothing new.</summary>
+    /// <param name="run">The run, which still has the command.</param>
+    /// <param name="hasChangedState">Whether the command has written or made a random choice, so that a repetition misses elsewhere.</param>
+    /// <exception cref="CommandException">The evaluation must end.</exception>
+    public void CountMiss(ScriptCall run, bool hasChangedState)
+    {
+        ulong hash = KeyHash.Compute(run.Command.Span);
+        _repeatedMisses = hash == _lastMiss && !hasChangedState ? _repeatedMisses + 1 : 0;
+        _lastMiss = hash;
+        if (_repeatedMisses > MaxRepeatedMisses)
             throw CommandException.NotFetched();
     }
 

@@ -57,9 +57,7 @@ public sealed class CollectionLoopTests(ITestOutputHelper output)
         Cost large = Measure(type, body, iterations: 1000, size: 10_000);
         Cost sparse = Measure(type, body, iterations: 100, size: 20_000);
         Assert.InRange(large.Rounds, 1, MaxRounds);
-
-        // A walk through a stream continues on its guesses in each round, and the longer one has three rounds more.
-        Assert.InRange(large.Allocated, 0, (type == "stream" ? 20 : 15) * small.Allocated);
+        Assert.InRange(large.Allocated, 0, 15 * small.Allocated);
         Assert.InRange(sparse.Allocated, 0, 2 * small.Allocated);
     }
 
