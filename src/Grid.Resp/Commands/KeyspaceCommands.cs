@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Text;
 using Grid.Commands.Databases;
 using Grid.Commands.Transactions;
@@ -93,9 +92,10 @@ internal static class KeyspaceCommands
 
     private static async Task ScanAsync(RespSession session, KeyScan scan, int[] shards, RespWriter reply)
     {
-        KeyWalk<byte[]> walk = new(shards.Length);
+        KeyPageReader pages = new(session, shards, scan, wantedKeys: scan.Count);
+        KeyWalk<byte[]> walk = pages.Walk;
         foreach (int index in walk.Scan(scan))
-            await ReadPageAsync(session, shards[index], scan, walk).ConfigureAwait(false);
+            await pages.ReadAsync(index).ConfigureAwait(false);
         walk.Found.RemoveAll(key => scan.Slot is { } slot && ClusterSlots.Of(key) != slot);
         reply.Array(2);
         reply.Bulk(walk.Cursor);
@@ -110,10 +110,11 @@ internal static class KeyspaceCommands
         int start = reply.BeginAggregate();
         int emptyLength = reply.Buffer.Length;
         long count = 0;
-        KeyWalk<byte[]> walk = new(shards.Length);
+        KeyPageReader pages = new(session, shards, query, wantedKeys: int.MaxValue);
+        KeyWalk<byte[]> walk = pages.Walk;
         foreach (int index in walk.All(DiscardKeys))
         {
-            await ReadPageAsync(session, shards[index], query, walk).ConfigureAwait(false);
+            await pages.ReadAsync(index).ConfigureAwait(false);
             walk.Found.ForEach(key => reply.Bulk(key));
             count += walk.Found.Count;
             walk.Found.Clear();
@@ -132,30 +133,14 @@ internal static class KeyspaceCommands
     {
         int[] shards = [.. session.Server.Data.ShardsOf(session.State.Keyspace)];
         Random.Shared.Shuffle(shards);
-        KeyScan query = Everything with { Count = DatabaseCommands.RandomCandidates };
-        KeyWalk<byte[]> walk = new(shards.Length);
+        KeyPageReader pages = new(session, shards, Everything with { Count = DatabaseCommands.RandomCandidates }, wantedKeys: 1);
+        KeyWalk<byte[]> walk = pages.Walk;
         foreach (int index in walk.Sample(first: 0, start: (ulong)Random.Shared.NextInt64() << 1))
-            await ReadPageAsync(session, shards[index], query, walk).ConfigureAwait(false);
+            await pages.ReadAsync(index).ConfigureAwait(false);
         if (walk.Found.Count == 0)
             reply.Null();
         else
             reply.Bulk(walk.Found[Random.Shared.Next(walk.Found.Count)]);
-    }
-
-    /// <summary>Reads the next page of a walk.</summary>
-    private static async Task ReadPageAsync(RespSession session, int shard, KeyScan query, KeyWalk<byte[]> walk)
-    {
-        byte[] cursor = new byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64LittleEndian(cursor, walk.Position);
-        RespRequest request = RespRequest.Build(command => command.Add("GRID.KEYS").Add(cursor).Add(query.Count).Add(query.Pattern).Add(query.Type));
-        ShardCall call = new(session, session.State.Keyspace, shard, ShardCommands.NoKey, isWrite: false) { IsForShard = true };
-        byte[] page = await ShardCommands.CallAsync(session, call, ShardCommands.NoKey, request).ConfigureAwait(false);
-        RespReader reader = new(RespErrors.ThrowIfError(page));
-        bool hasConversions = reader.Read().Elements > 2;
-        walk.Position = BinaryPrimitives.ReadUInt64LittleEndian(reader.Read().Text);
-        for (long left = reader.Read().Number; left > 0; left--)
-            walk.Found.Add(reader.Read().Text.ToArray());
-        walk.Conversions = hasConversions ? reader.Read().Number : 0;
     }
 
     private static async Task CountAsync(RespSession session, RespRequest request, RespWriter reply)
