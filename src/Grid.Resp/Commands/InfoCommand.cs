@@ -107,7 +107,7 @@ internal static class InfoCommand
         if (role == PortRole.Sentinel && (wantsDefault || wanted.Contains("Sentinel")))
             Append(text, "Sentinel", SentinelCommands.Summarize(session.Server));
         if (role != PortRole.Sentinel && (wantsDefault || wanted.Contains("Keyspace")))
-            Append(text, "Keyspace", session.ReportsKeys() ? await KeyspacesAsync(session).ConfigureAwait(false) : []);
+            Append(text, "Keyspace", session.ReportsKeys() ? await KeyspacesAsync(session, sums).ConfigureAwait(false) : []);
         reply.Verbatim(text.ToString());
     }
 
@@ -208,18 +208,20 @@ internal static class InfoCommand
             (object)Invariant($"calls={calls.Value},usec={time},usec_per_call={average:F2},rejected_calls={rejected},failed_calls={failed}"));
     })];
 
-    private static async Task<(string, object)[]> KeyspacesAsync(RespSession session)
+    private static async Task<(string, object)[]> KeyspacesAsync(RespSession session, PortStatistics sums)
     {
-        KeyspaceCounts[] counts = await Task.WhenAll(session.Server.Databases.Select(keyspace => CountAsync(session, keyspace))).ConfigureAwait(false);
+        KeyspaceCounts[] counts = await Task.WhenAll(session.Server.Databases.Select(keyspace => CountAsync(session, keyspace, sums)))
+            .ConfigureAwait(false);
         return [.. counts.Index().Where(static database => database.Item.Entries > 0).Select(static database =>
             (Invariant($"db{database.Index}"),
             (object)Invariant($"keys={database.Item.Entries},expires={database.Item.WithExpiry},avg_ttl=0")))];
     }
 
     /// <returns>No entries if the user has no permission on the keyspace or a shard is unavailable, which omits the database.</returns>
-    private static async Task<KeyspaceCounts> CountAsync(RespSession session, string keyspace)
+    private static async Task<KeyspaceCounts> CountAsync(RespSession session, string keyspace, PortStatistics sums)
     {
-        if (session.Server.Missing(session.State, GridPermissions.View, keyspace) != GridPermissions.None)
+        // Most databases are empty, and each count takes a request to every silo.
+        if (sums.IsEmpty(keyspace) || session.Server.Missing(session.State, GridPermissions.View, keyspace) != GridPermissions.None)
             return default;
         try
         {

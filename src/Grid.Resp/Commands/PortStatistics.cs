@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.IO.Hashing;
+using System.Runtime.InteropServices;
+using System.Text;
 using Grid.Client.Topics;
 using Grid.Formats.Commands;
 using Grid.Resp.Hosting;
@@ -26,10 +28,13 @@ internal sealed class PortStatistics
     public const string InputRate = "input_bytes_per_second";
     public const string OutputRate = "output_bytes_per_second";
 
+    private const string EmptyPrefix = "empty_";
+
     /// <summary>Clients send INFO when they connect, so a failed silo must not delay it for long.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(500);
 
-    private readonly SortedDictionary<string, long> _sums = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, long> _sums = new(StringComparer.Ordinal);
+    private int _clusterSilos;
 
     public long this[string name] => _sums.GetValueOrDefault(name);
 
@@ -43,7 +48,9 @@ internal sealed class PortStatistics
         Task<(string Silo, byte[]? Reply)[]> asking = includesOthers
             ? server.Cluster.AskOthersAsync(RespRequest.Build(static command => command.Add(ReadRequest)).Encoded, Timeout)
             : Task.FromResult<(string, byte[]?)[]>([]);
-        foreach ((string name, long value) in Read(server))
+        SiloUsage usage = server.Cluster.GetUsage();
+        statistics._clusterSilos = usage.ClusterSilos;
+        foreach ((string name, long value) in Read(server, usage))
             statistics.Add(name, value);
         foreach ((_, byte[]? reply) in await asking.ConfigureAwait(false))
         {
@@ -53,15 +60,24 @@ internal sealed class PortStatistics
                 continue;
             }
 
-            foreach (string[] pair in PeerRequests.ReadStrings(reply).Chunk(2))
-                statistics.Add(pair[0], long.Parse(pair[1], CultureInfo.InvariantCulture));
+            RespReader reader = new(reply);
+            for (long left = reader.Read().Elements / 2; left > 0; left--)
+                statistics.Add(Encoding.UTF8.GetString(reader.Read().Text), long.Parse(reader.Read().Text, CultureInfo.InvariantCulture));
         }
 
         return statistics;
     }
 
-    public static void ServeRead(RespServer server, RespWriter reply) =>
-        reply.Strings([.. Read(server).SelectMany(static number => new[] { number.Name, number.Value.ToString(CultureInfo.InvariantCulture) })]);
+    public static void ServeRead(RespServer server, RespWriter reply)
+    {
+        List<(string Name, long Value)> numbers = Read(server, server.Cluster.GetUsage());
+        reply.Array(2 * numbers.Count);
+        foreach ((string name, long value) in numbers)
+        {
+            reply.Bulk(name);
+            reply.Bulk(value);
+        }
+    }
 
     public static void ServeReset(RespServer server, RespWriter reply)
     {
@@ -70,14 +86,21 @@ internal sealed class PortStatistics
         reply.Ok();
     }
 
-    /// <summary>Returns the numbers whose names have a prefix, without it.</summary>
-    public IEnumerable<(string Name, long Value)> WithPrefix(string prefix) =>
-        _sums.Where(sum => sum.Key.StartsWith(prefix, StringComparison.Ordinal)).Select(sum => (sum.Key[prefix.Length..], sum.Value));
+    /// <summary>Returns whether every silo of the cluster has reported that it has no entry of a database's keyspace.</summary>
+    public bool IsEmpty(string keyspace) => _clusterSilos > 0 && this[EmptyPrefix + keyspace] == _clusterSilos;
 
-    private static List<(string Name, long Value)> Read(RespServer server)
+    /// <summary>Returns the numbers whose names have a prefix, without it and in order.</summary>
+    public IEnumerable<(string Name, long Value)> WithPrefix(string prefix) => _sums
+        .Where(sum => sum.Key.StartsWith(prefix, StringComparison.Ordinal))
+        .OrderBy(static sum => sum.Key, StringComparer.Ordinal)
+        .Select(sum => (sum.Key[prefix.Length..], sum.Value));
+
+    private static List<(string Name, long Value)> Read(RespServer server, SiloUsage usage)
     {
         ClientState[] clients = [.. server.Clients.All.Select(static client => client.State)];
-        (PortCounters counters, SiloUsage usage, SiloUsage reset) = (server.Counters, server.Cluster.GetUsage(), server.UsageAtReset);
+        PortCounters counters = server.Counters;
+        SiloUsage reset = server.UsageAtReset;
+        Environment.ProcessCpuUsage cpu = Environment.CpuUsage;
         CommandCounts[] commands = [.. counters.Commands];
         long calls = commands.Sum(static command => command.Calls);
         PortTraffic totals = new(calls, counters[PortCounter.InputBytes], counters[PortCounter.OutputBytes]);
@@ -121,13 +144,14 @@ internal sealed class PortStatistics
             ("evicted_keys", Math.Max(usage.Evicted - reset.Evicted, 0)),
             ("keyspace_hits", Math.Max(usage.Hits - reset.Hits, 0)),
             ("keyspace_misses", Math.Max(usage.Misses - reset.Misses, 0)),
-            ("used_cpu_sys", (long)Environment.CpuUsage.PrivilegedTime.TotalMicroseconds),
-            ("used_cpu_user", (long)Environment.CpuUsage.UserTime.TotalMicroseconds),
+            ("used_cpu_sys", (long)cpu.PrivilegedTime.TotalMicroseconds),
+            ("used_cpu_user", (long)cpu.UserTime.TotalMicroseconds),
             .. commands.Select(static row => (CallsPrefix + row.Command.FullName, row.Calls)),
             .. commands.Select(static row => (MicrosecondsPrefix + row.Command.FullName, (long)row.Time.TotalMicroseconds)),
             .. commands.Select(static row => (RejectionsPrefix + row.Command.FullName, row.Rejections)),
             .. commands.Select(static row => (FailuresPrefix + row.Command.FullName, row.Failures)),
             .. counters.Errors.Select(static error => (ErrorsPrefix + error.Key, error.Value)),
+            .. (usage.EmptyDatabases ?? []).Select(static keyspace => (EmptyPrefix + keyspace, 1L)),
         ];
     }
 
@@ -136,5 +160,5 @@ internal sealed class PortStatistics
             static (client, key) => (client.Keyspace, XxHash3.HashToUInt64(key)))
         .Distinct().Count();
 
-    private void Add(string name, long value) => _sums[name] = this[name] + value;
+    private void Add(string name, long value) => CollectionsMarshal.GetValueRefOrAddDefault(_sums, name, out _) += value;
 }

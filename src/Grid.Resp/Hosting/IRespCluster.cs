@@ -33,4 +33,10 @@ internal readonly record struct SiloUsage(long UsedBytes, long LimitBytes, long 
 {
     /// <summary>The number of the databases' keys, without replicas.</summary>
     public long Keys { get; init; }
+
+    /// <summary>The keyspaces of the databases that have no entry in any copy on this silo, or null if that is unknown.</summary>
+    public IReadOnlyList<string>? EmptyDatabases { get; init; }
+
+    /// <summary>The number of silos that can have copies, including those without a Redis port.</summary>
+    public int ClusterSilos { get; init; }
 }

@@ -51,9 +51,9 @@ internal sealed class PortCounters(RespCommandTable commands)
 
     /// <summary>The commands that have been called or rejected.</summary>
     public IEnumerable<CommandCounts> Commands => commands.Indexed
+        .Where(command => Sum(command, Calls) > 0 || Sum(command, Rejections) > 0)
         .Select(command => new CommandCounts(
-            command, Sum(command, Calls), new TimeSpan(Sum(command, Ticks)), Sum(command, Rejections), Sum(command, Failures)))
-        .Where(static row => row.Calls > 0 || row.Rejections > 0);
+            command, Sum(command, Calls), new TimeSpan(Sum(command, Ticks)), Sum(command, Rejections), Sum(command, Failures)));
 
     public void Add(PortCounter counter, long amount = 1) => Add((int)counter, amount);
 

@@ -14,7 +14,11 @@ internal static class KeyspaceCensus
     private static readonly OperationStatus[] Statuses = Enum.GetValues<OperationStatus>();
 
     /// <summary>Returns the statistics of this silo's copies.</summary>
-    public static List<KeyspaceReport> Of(CopyHost host, OperationMeter operations, string? name)
+    /// <param name="host">The copies.</param>
+    /// <param name="operations">The counts of operations.</param>
+    /// <param name="name">The only keyspace to report, or null for all.</param>
+    /// <param name="populated">Receives the keyspaces that have an entry in any copy, including replicas.</param>
+    public static List<KeyspaceReport> Of(CopyHost host, OperationMeter operations, string? name, HashSet<string>? populated = null)
     {
         Dictionary<string, Totals> found = new(StringComparer.Ordinal);
         foreach (HostedCopy hosted in host.All)
@@ -31,6 +35,8 @@ internal static class KeyspaceCensus
                     found[keyspace.Name] = totals = new Totals();
                 KeyspaceStatistics statistics = keyspace.Statistics;
                 totals.Add(statistics, isPrimary);
+                if (statistics.Entries > 0)
+                    populated?.Add(keyspace.Name);
                 if (isPrimary && name is not null)
                     totals.Shares.Add(new KeyspaceShare(hosted.Shard, host.Silo, statistics.Entries, statistics.MemoryBytes));
             }

@@ -78,7 +78,9 @@ internal sealed class RespCluster(
     public SiloUsage GetUsage()
     {
         string[] databases = settings.Current.RespKeyspaces;
-        KeyspaceReport[] reports = [.. KeyspaceCensus.Of(copies, operations, name: null).Where(report => databases.Contains(report.Name))];
+        HashSet<string> populated = new(StringComparer.Ordinal);
+        List<KeyspaceReport> reports = KeyspaceCensus.Of(copies, operations, name: null, populated);
+        reports.RemoveAll(report => !databases.Contains(report.Name));
         return new SiloUsage(
             pages.Memory.UsedBytes,
             pages.Memory.LimitBytes,
@@ -89,6 +91,8 @@ internal sealed class RespCluster(
             reports.Sum(static report => report.Evicted))
         {
             Keys = reports.Sum(static report => report.Entries),
+            EmptyDatabases = Array.FindAll(databases, keyspace => !populated.Contains(keyspace)),
+            ClusterSilos = membership.Current.Alive.Count,
         };
     }
 
