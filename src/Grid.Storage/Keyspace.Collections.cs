@@ -39,6 +39,7 @@ public sealed partial class Keyspace
         ulong hash = KeyHash.Compute(piece.Key);
         new CollectionMutation(_store, this, contents, piece.Key, hash, piece.ExpiryUnixMs, piece.Version).Load(piece);
         _store.NoteVersion(piece.Version);
+        ScheduleUpkeep(contents);
     }
 
     /// <summary>Releases the tree of an entry that a mutation has replaced or deleted.</summary>

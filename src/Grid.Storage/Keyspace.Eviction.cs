@@ -30,7 +30,11 @@ public sealed partial class Keyspace
         : SizeClasses.Units(SizeClasses.For(Record.SmallLength(keyLength, valueLength, expires))) << PagePool.UnitLog2;
 
     /// <summary>Starts or stops tracking key use, as <paramref name="policy"/> requires.</summary>
-    public void TrackUses(EvictionPolicy policy) => _activity.TrackUses(policy, Entries, _store.Memory.UseClock);
+    public void TrackUses(EvictionPolicy policy)
+    {
+        _activity.TrackUses(policy, Entries, _store.Memory.UseClock);
+        RequestMaintenance();
+    }
 
     /// <summary>Records a read. Does nothing if use is not tracked.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -42,6 +46,7 @@ public sealed partial class Keyspace
     {
         _activity.Uses?.NoteWritten(hash, Entries);
         _activity.Idle?.NoteWritten(hash, Entries);
+        RequestMaintenance();
     }
 
     /// <summary>Finds the best eviction candidate in the next sample of entries, in hash order.</summary>
@@ -68,7 +73,11 @@ public sealed partial class Keyspace
 
     /// <summary>Starts tracking idle time. Existing entries count as used now, unless the same timeout is already tracked.</summary>
     /// <param name="idleMs">The idle timeout for <see cref="FindIdle"/>, in milliseconds, or 0 to stop tracking.</param>
-    public void TrackIdle(long idleMs) => _activity.TrackIdle(idleMs, Entries);
+    public void TrackIdle(long idleMs)
+    {
+        _activity.TrackIdle(idleMs, Entries);
+        RequestMaintenance();
+    }
 
     /// <summary>Scans the next entries in hash order, at a pace that visits every entry often enough. Call it periodically.</summary>
     /// <param name="monotonicMs">The current monotonic time, in milliseconds.</param>

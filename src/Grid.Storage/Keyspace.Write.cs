@@ -110,9 +110,11 @@ public sealed partial class Keyspace
         if (_store.HasSnapshots)
             throw new InvalidOperationException("A store that is being loaded cannot have an active snapshot.");
         KeyspaceContents contents = _contents ?? MakeContents();
-        return contents.TryAppend(key, hash, value, expiryMs, out ulong address)
+        EntryHandle entry = contents.TryAppend(key, hash, value, expiryMs, out ulong address)
             ? new EntryHandle(address)
             : LoadAnywhere(contents, key, hash, value, expiryMs);
+        ScheduleUpkeep(contents);
+        return entry;
     }
 
     /// <summary>Sets the version of a loaded entry.</summary>
@@ -121,19 +123,6 @@ public sealed partial class Keyspace
     {
         Unsafe.WriteUnaligned(ref _contents!.Heap.At(entry.Address), version);
         _store.NoteVersion(version);
-    }
-
-    internal bool Maintain(int stepsMax)
-    {
-        bool more = false;
-        if (_contents is { } contents && contents.Heap.NeedsCompaction(_freeSlotsDivisor))
-        {
-            contents.Compact(stepsMax);
-            more = contents.Heap.NeedsCompaction(_freeSlotsDivisor);
-        }
-
-        ReportMemoryUsage();
-        return more;
     }
 
     /// <summary>Detaches the contents, which are reclaimed after snapshots have read them.</summary>
@@ -147,6 +136,7 @@ public sealed partial class Keyspace
         _moved += contents.Moved;
         _activity.Reset(_store.Memory.UseClock);
         ReportMemoryUsage();
+        RequestMaintenance();
         _store.Detached(contents);
     }
 
@@ -154,6 +144,7 @@ public sealed partial class Keyspace
     private void AfterMutation(KeyspaceContents contents, ulong version)
     {
         _store.NoteVersion(version);
+        ScheduleUpkeep(contents);
         if (contents.Heap.NeedsCompaction(_freeSlotsDivisor))
             contents.Compact(MovesPerWrite);
         if (_memoryReporter.IsDue(contents.Heap.FreeBytes))

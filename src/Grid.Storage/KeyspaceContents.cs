@@ -47,6 +47,11 @@ internal sealed class KeyspaceContents
     /// <summary>Whether a field of a hash has ever had an expiry here.</summary>
     public bool HasHadFieldExpiries { get; private set; }
 
+    public bool MayHaveExpiries => EntriesWithExpiry > 0 || HasHadFieldExpiries;
+
+    /// <summary>A lower bound on the expiry times of the entries and fields.</summary>
+    public long EarliestExpiry => MayHaveExpiries ? Heap.EarliestExpiry : long.MaxValue;
+
     public long Moved { get; private set; }
 
     /// <summary>The memory of the large collections' trees.</summary>

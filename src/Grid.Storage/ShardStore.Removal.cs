@@ -35,6 +35,7 @@ public sealed partial class ShardStore
         _formerIds.EnsureCapacity(_formerIds.Count + 1);
         _formerNames.EnsureCapacity(_formerNames.Count + 1);
         keyspace.End();
+        EndUpkeep(keyspace);
         keyspace.IsRemoved = true;
         _removed++;
         byId.Remove(id);
@@ -58,7 +59,6 @@ public sealed partial class ShardStore
         if (_removed == 0 || HasSnapshots || _disposed)
             return;
         _removed = 0;
-        _expiryWalkAt = 0;
         _keyspaces.RemoveAll(static keyspace => keyspace.IsRemoved);
         for (int i = 0; i < _keyspaces.Count; i++)
             _keyspaces[i].Ordinal = i;

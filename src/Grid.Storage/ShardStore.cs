@@ -1,6 +1,5 @@
 using Grid.Formats.Mutations;
 using Grid.Storage.Collections;
-using Grid.Storage.Records;
 
 namespace Grid.Storage;
 
@@ -29,7 +28,6 @@ public sealed partial class ShardStore : IDisposable
 
     /// <summary>One keyspace of <see cref="_byName"/>, or null. It is often the only one, and the table costs three cache misses.</summary>
     private volatile Keyspace? _first;
-    private int _expiryWalkAt;
     private bool _disposed;
 
     /// <summary>Creates an empty store.</summary>
@@ -89,9 +87,6 @@ public sealed partial class ShardStore : IDisposable
     /// <summary>The memory budget shared by all stores in the process.</summary>
     public MemoryBudget Memory => _pool.Memory;
 
-    /// <inheritdoc cref="KeyspaceContents.DataBytes"/>
-    internal long DataBytes => _keyspaces.Sum(static keyspace => keyspace.Contents?.DataBytes ?? 0);
-
     internal StorageOptions Options { get; }
 
     /// <summary>Whether a snapshot is active. It is cached because every write checks it.</summary>
@@ -130,7 +125,9 @@ public sealed partial class ShardStore : IDisposable
         // Copy the tables, because concurrent readers might be using the old ones. Nothing changes if memory runs out.
         Dictionary<int, Keyspace> byId = new(_byId) { [id] = keyspace };
         Dictionary<string, Keyspace> byName = new(_byName, StringComparer.Ordinal) { [name] = keyspace };
+        ReserveUpkeep();
         _keyspaces.Add(keyspace);
+        Expiries.Add(keyspace);
         NextId = Math.Max(NextId, id + 1);
         Volatile.Write(ref _byId, byId);
         Volatile.Write(ref _byName, byName);
@@ -153,43 +150,6 @@ public sealed partial class ShardStore : IDisposable
         _snapshots.Add(snapshot);
         HasSnapshots = true;
         return snapshot;
-    }
-
-    /// <summary>
-    /// Continues the walk for expired entries across all keyspaces. Keyspaces and pages that cannot contain one are skipped.
-    /// </summary>
-    /// <param name="nowMs">The current Unix time in milliseconds.</param>
-    /// <param name="slotsMax">The maximum number of slots to visit, at about 2 to 10 ns each. It can be exceeded by one 64 KiB
-    /// page.</param>
-    /// <param name="sink">Receives the key and version of each expired entry, on every walk until the entry is deleted.</param>
-    /// <returns>True if the walk completed; false if more work is pending.</returns>
-    public bool FindExpired(long nowMs, int slotsMax, IExpiredSink sink)
-    {
-        ArgumentNullException.ThrowIfNull(sink);
-        for (; _expiryWalkAt < _keyspaces.Count; _expiryWalkAt++)
-        {
-            if (!ExpiryWalk.Continue(_keyspaces[_expiryWalkAt], nowMs, ref slotsMax, sink))
-                return false;
-        }
-
-        _expiryWalkAt = 0;
-        return true;
-    }
-
-    /// <summary>
-    /// Performs maintenance that writes otherwise amortize: compaction, reclaiming cleared contents and updating <see cref="Memory"/>.
-    /// </summary>
-    /// <param name="stepsMax">The maximum number of records to move or pages to release. Each step takes less than a microsecond.</param>
-    /// <returns>Whether there is more to do.</returns>
-    public bool Maintain(int stepsMax)
-    {
-        TrimCaches();
-        Reclaim(stepsMax);
-        bool more = ReclaimNodes(stepsMax) || _reclaimed.Count > 0;
-        Nodes.Trim();
-        foreach (Keyspace keyspace in _keyspaces)
-            more |= keyspace.Maintain(stepsMax);
-        return more;
     }
 
     /// <summary>Ends all snapshots and returns all memory to the pool.</summary>

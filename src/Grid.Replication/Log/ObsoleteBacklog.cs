@@ -32,7 +32,7 @@ internal sealed class ObsoleteBacklog
     /// <param name="applied">The last offset that is committed and applied.</param>
     public long Note(long nowMs, MutationLog log, ShardStore store, long applied)
     {
-        long dataBytes = DataBytesOf(store);
+        long dataBytes = store.DataBytes;
         _peakBytes = Math.Max(_peakBytes, dataBytes);
         if (nowMs < _checkAtMs)
             return 0;
@@ -46,15 +46,5 @@ internal sealed class ObsoleteBacklog
         }
 
         return Math.Min(droppable, applied);
-    }
-
-    /// <summary>Runs on most ticks of a busy copy, so it must not allocate.</summary>
-    private static long DataBytesOf(ShardStore store)
-    {
-        long bytes = 0;
-        IReadOnlyList<Keyspace> keyspaces = store.KeyspaceList;
-        for (int i = 0; i < keyspaces.Count; i++)
-            bytes += keyspaces[i].Contents?.DataBytes ?? 0;
-        return bytes;
     }
 }

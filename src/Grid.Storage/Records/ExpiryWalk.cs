@@ -6,7 +6,7 @@ internal readonly struct ExpiryWalk(Keyspace keyspace, KeyspaceContents contents
     /// <summary>Continues the keyspace's walk within a budget of slots. Returns whether the walk has reached its end.</summary>
     public static bool Continue(Keyspace keyspace, long nowMs, ref int budget, IExpiredSink sink)
     {
-        if (keyspace.Contents is not { } contents || contents is { EntriesWithExpiry: 0, HasHadFieldExpiries: false })
+        if (keyspace.Contents is not { MayHaveExpiries: true } contents)
             return true;
         if (sink.Skips(keyspace))
             return true;

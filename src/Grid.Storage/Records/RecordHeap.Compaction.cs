@@ -17,13 +17,13 @@ internal sealed unsafe partial class RecordHeap
     /// <summary>The size of the free slots and unusable page tails, in bytes.</summary>
     public long FreeBytes => PageBytes - UsedBytes;
 
-    /// <summary>
-    /// Returns whether free space exceeds 1/<paramref name="divisor"/> of used space. After a failed attempt, it returns false for a number
-    /// of calls.
-    /// </summary>
+    /// <summary>Returns whether free space exceeds 1/<paramref name="divisor"/> of used space.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public bool NeedsCompaction(int divisor) =>
-        (FreeBytes - FreeBytesIgnored) * divisor > UsedBytes && --_quietCalls < 0;
+    public bool IsSparse(int divisor) => (FreeBytes - FreeBytesIgnored) * divisor > UsedBytes;
+
+    /// <summary>Like <see cref="IsSparse"/>, but returns false for a number of calls after a failed attempt.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool NeedsCompaction(int divisor) => IsSparse(divisor) && --_quietCalls < 0;
 
     /// <summary>Postpones compaction for a number of writes.</summary>
     public void PostponeCompaction() => _quietCalls = CallsBeforeRetry;
