@@ -88,6 +88,7 @@ internal sealed class RangeReader(CopyHost host, int shard, INodeSettings settin
         if (host.Find(shard) is not { } hosted || PrimaryLogs.LeaseHolderOf(hosted, now) is not { } primary)
             throw new InvalidOperationException($"Shard {shard} has moved to another primary.");
 
+        copy.IsExported = true;
         _reader = ContentReader.Of(copy.Store, Reading.Scan(copy), salt);
         _sending = null;
         return new OpenedSnapshot(

@@ -25,6 +25,7 @@ public sealed class GridSettings : INodeSettings, IClientSettings
     private KeyspaceRouting _clusterRouting;
     private GridOptions _current;
     private EngineOptions? _engine;
+    private volatile int _formatLevel = FormatLevels.Required;
 
     /// <summary>Initializes the settings from the host's options.</summary>
     public GridSettings(IOptions<GridOptions> options)
@@ -72,7 +73,8 @@ public sealed class GridSettings : INodeSettings, IClientSettings
             EngineOptions? engine = Volatile.Read(ref _engine);
             if (engine?.Source != current)
             {
-                engine = new EngineOptions(current, current.ToNodeOptions());
+                NodeOptions node = current.ToNodeOptions();
+                engine = new EngineOptions(current, node with { Primary = node.Primary with { FormatLevel = _formatLevel } });
                 Volatile.Write(ref _engine, engine);
             }
 
@@ -117,6 +119,18 @@ public sealed class GridSettings : INodeSettings, IClientSettings
     {
         lock (_lock)
             Take(_current.With(kept, _clusterRouting = routing ?? KeyspaceRouting.Initial));
+    }
+
+    /// <summary>Lets this silo's primaries write the formats of the cluster's level. A lower level has no effect.</summary>
+    internal void RaiseFormatLevel(int level)
+    {
+        lock (_lock)
+        {
+            if (level <= _formatLevel)
+                return;
+            _formatLevel = level;
+            Take(_current.With(_current.KeptKeyspaces, _clusterRouting));
+        }
     }
 
     /// <summary>Adds or updates a backing store that is registered on this silo.</summary>

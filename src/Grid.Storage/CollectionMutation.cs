@@ -14,6 +14,9 @@ internal readonly ref struct CollectionMutation(
     /// <summary>Limits the edits of a tree between two steps of maintenance, which frees the nodes that they leave behind.</summary>
     private const int MaxTreeEdits = 32;
 
+    /// <summary>Shorter edits are applied one by one even if they append, so that they fill the tree's last leaf.</summary>
+    private const int MinAppendedBytes = 8 << 10;
+
     private readonly ReadOnlySpan<byte> _key = key;
 
     /// <summary>Applies one or more edits, and returns their number. See <see cref="Keyspace.Edit"/>.</summary>
@@ -25,7 +28,11 @@ internal readonly ref struct CollectionMutation(
             collection.Create(type);
         else
             collection.Open(new EntryView(CollectionAt(contents, exists, place)));
-        return collection.IsTree ? EditTree(collection, place, ref edits) : EditPacked(collection, place, ref edits);
+        if (!collection.IsTree)
+            return EditPacked(collection, place, ref edits);
+        return edits.Remaining >= MinAppendedBytes && TryAppendToTree(collection, place, ref edits) is > 0 and int appended
+            ? appended
+            : EditTree(collection, place, ref edits);
     }
 
     /// <summary>Adds the next piece of a snapshot. See <see cref="Keyspace.LoadPiece"/>.</summary>
@@ -58,13 +65,7 @@ internal readonly ref struct CollectionMutation(
     {
         ItemEdit edit = ItemEdit.Read(ref edits);
         collection.Prepare(edit);
-
-        // Moving the record can run out of memory, so it precedes the edit. A snapshot may share a dedicated array.
-        if (store.HasSnapshots)
-            store.KeepForSnapshots(keyspace, contents, hash, place.Address);
-        var record = new Record(ref contents.Heap.At(place.Address));
-        if (record.IsLarge || record.Expiry != expiryMs || record.ValueLength != collection.TreeValueLength)
-            contents.Overwrite(place, _key, collection.Stored, expiryMs, version, Record.CollectionFlag);
+        PrepareRecord(collection, place);
         collection.Apply(edit);
         int applied;
         try
@@ -79,6 +80,48 @@ internal readonly ref struct CollectionMutation(
         if (edits.Remaining == 0 && collection.IsSmallTree)
             PackIfSmall(collection);
         return applied;
+    }
+
+    /// <summary>Makes the record writable in place. That can run out of memory, so it precedes the edit.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void PrepareRecord(OpenCollection collection, in SlotPlace place)
+    {
+        // A snapshot may share a dedicated array.
+        if (store.HasSnapshots)
+            store.KeepForSnapshots(keyspace, contents, hash, place.Address);
+        var record = new Record(ref contents.Heap.At(place.Address));
+        if (record.IsLarge || record.Expiry != expiryMs || record.ValueLength != collection.TreeValueLength)
+            contents.Overwrite(place, _key, collection.Stored, expiryMs, version, Record.CollectionFlag);
+    }
+
+    /// <summary>Applies the leading edits a leaf at a time if they are many appends, and returns their number or 0.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private int TryAppendToTree(OpenCollection collection, in SlotPlace place, ref SpanReader edits)
+    {
+        SpanReader rest = edits;
+        if (collection.ReadAppends(ref rest, out int count) is not { } items)
+            return 0;
+        long countBefore = collection.Count;
+        try
+        {
+            ReadOnlySpan<byte> prepared = collection.PrepareAppend(items.Span);
+            PrepareRecord(collection, place);
+            Append(place, collection, prepared);
+            edits = rest;
+        }
+        catch (OutOfMemoryException) when (collection.Count > countBefore)
+        {
+            // The appended items count, and the others are left to the next call.
+            count = (int)(collection.Count - countBefore);
+            for (int i = 0; i < count; i++)
+                ItemEdit.Read(ref edits);
+        }
+        finally
+        {
+            items.Release();
+        }
+
+        return count;
     }
 
     /// <summary>Applies edits until the collection becomes a tree, and returns their number.</summary>
@@ -148,6 +191,11 @@ internal readonly ref struct CollectionMutation(
         ReadOnlySpan<byte> items = collection.PrepareAppend(piece.Items);
         if (collection.TreeValueLength != oldLength)
             contents.Overwrite(place, _key, collection.Stored, expiryMs, version, Record.CollectionFlag);
+        Append(place, collection, items);
+    }
+
+    private void Append(in SlotPlace place, OpenCollection collection, ReadOnlySpan<byte> items)
+    {
         try
         {
             collection.Append(items);

@@ -26,7 +26,7 @@ public sealed partial class Keyspace
     /// <param name="valueLength">The value length, in bytes.</param>
     /// <param name="expires">Whether it has an expiry.</param>
     public static int BytesOf(int keyLength, int valueLength, bool expires) => Record.NeedsArray(keyLength, valueLength)
-        ? Record.LargeHeaderBytes + keyLength + valueLength + RecordHeap.ArrayHeaderBytes
+        ? Record.LargeLength(keyLength, valueLength) + RecordHeap.ArrayHeaderBytes
         : SizeClasses.Units(SizeClasses.For(Record.SmallLength(keyLength, valueLength, expires))) << PagePool.UnitLog2;
 
     /// <summary>Starts or stops tracking key use, as <paramref name="policy"/> requires.</summary>

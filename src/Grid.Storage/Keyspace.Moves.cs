@@ -6,47 +6,138 @@ using Grid.Storage.Records;
 namespace Grid.Storage;
 
 /// <summary>
-/// Moves a collection to another key of the store in constant time. A move has two steps, so that only one record at a time owns the
-/// tree. If a step runs out of memory, it changes nothing.
+/// Moves a value to another key of the store in constant time, or copies a collection node by node. Both have two steps, so that only one
+/// record at a time owns a tree or an array. If a step runs out of memory, it changes nothing.
 /// </summary>
 public sealed partial class Keyspace
 {
-    /// <summary>Deletes a collection's entry, and leaves its items with the store for <see cref="MoveTo"/>.</summary>
-    /// <exception cref="MalformedException">There is no such collection, so the log does not belong to this copy.</exception>
+    /// <summary>Deletes an entry, and leaves its value with the store for <see cref="MoveTo"/> or <see cref="MoveStringTo"/>.</summary>
+    /// <exception cref="MalformedException">There is no such entry, so the log does not belong to this copy.</exception>
     internal void MoveFrom(ReadOnlySpan<byte> key, ulong hash, ulong version)
     {
-        KeyspaceContents contents = _contents ?? MakeContents();
-        bool exists = contents.Index.Locate(key, hash, out SlotPlace place);
-        MovingCollection moving = _store.Moving is null
-            ? new MovingCollection(contents, CollectionMutation.CollectionAt(contents, exists, place).Value.ToArray())
-            : throw new MalformedException("A move has no destination.");
+        ulong address = FindSource(key, hash);
+        KeyspaceContents contents = _contents!;
+        var record = new Record(ref contents.Heap.At(address));
+
+        // The deletion may share the array with a snapshot.
+        if (_store.HasSnapshots && record is { IsCollection: false, IsLarge: true })
+            contents.Heap.ShareLarge(address);
+        MovingValue moving = record.IsCollection
+            ? new MovingCollection(contents, record.Value.ToArray())
+            : MovingString.Of(contents.Heap, address);
         Delete(key, hash, version, expired: false, releasesTree: false);
-        contents.TreeBytes -= moving.TreeBytes;
+        contents.TreeBytes -= (moving as MovingCollection)?.TreeBytes ?? 0;
         _store.Moving = moving;
     }
 
-    /// <summary>Replaces an entry of any type with the collection that <see cref="MoveFrom"/> removed.</summary>
+    /// <summary>Leaves a copy of a collection with the store for <see cref="MoveTo"/>.</summary>
+    /// <exception cref="MalformedException">There is no such collection, so the log does not belong to this copy.</exception>
+    internal void CopyFrom(ReadOnlySpan<byte> key, ulong hash, ulong version)
+    {
+        ulong address = FindSource(key, hash);
+        var record = new Record(ref _contents!.Heap.At(address));
+        if (!record.IsCollection)
+            throw new MalformedException("A copy refers to a string.");
+        MovingCollection moving = new(_contents, record.Value.ToArray());
+        if (_contents.TryGetTree(address, out Tree tree))
+        {
+            _store.BeginCollectionMutation(version);
+            Tree copy = TreeCopier.Copy(_store.Nodes, tree);
+            StoredCollection.WriteTree(moving.Stored, copy);
+        }
+
+        _store.Moving = moving;
+    }
+
+    /// <summary>Replaces an entry of any type with the collection from <see cref="MoveFrom"/> or <see cref="CopyFrom"/>.</summary>
     /// <exception cref="MalformedException">No collection is being moved.</exception>
     internal void MoveTo(ReadOnlySpan<byte> key, ulong hash, long expiryMs, ulong version)
     {
         _limits.Check(key, [], expiryMs);
-        MovingCollection moving = _store.Moving ?? throw new MalformedException("A move has no source.");
+        MovingCollection moving = _store.Moving as MovingCollection ?? throw new MalformedException("A move has no source.");
         KeyspaceContents contents = _contents ?? MakeContents();
         if (contents != moving.Source)
             _store.RetainForSnapshots(contents);
         _indexes?.BeforeChange(key, hash);
         SetNewEntry(contents, key, hash, moving.Stored, expiryMs, version, Record.CollectionFlag);
         contents.TreeBytes += moving.TreeBytes;
+        EndMove(contents, key, hash, version);
+    }
+
+    /// <summary>Replaces an entry of any type with the string that <see cref="MoveFrom"/> removed.</summary>
+    /// <exception cref="MalformedException">No string is being moved.</exception>
+    internal void MoveStringTo(ReadOnlySpan<byte> key, ulong hash, long expiryMs, ulong version)
+    {
+        _limits.Check(key, [], expiryMs);
+        MovingString moving = _store.Moving as MovingString ?? throw new MalformedException("A move has no source.");
+        KeyspaceContents contents = _contents ?? MakeContents();
+        _indexes?.BeforeChange(key, hash);
+        if (!moving.SuitsKeyOf(key.Length))
+        {
+            SetNewEntry(contents, key, hash, moving.Value, expiryMs, version);
+        }
+        else if (!contents.Index.Locate(key, hash, out SlotPlace place))
+        {
+            contents.InsertMoved(key, hash, place, moving, expiryMs, version);
+        }
+        else
+        {
+            if (_store.HasSnapshots)
+                _store.KeepForSnapshots(this, contents, hash, place.Address);
+            bool hadTree = contents.TryGetTree(place.Address, out Tree tree);
+            contents.OverwriteMoved(key, place, moving, expiryMs, version);
+            if (hadTree)
+                ReleaseTree(contents, tree, version);
+        }
+
+        EndMove(contents, key, hash, version);
+    }
+
+    private ulong FindSource(ReadOnlySpan<byte> key, ulong hash)
+    {
+        if (_store.Moving is not null)
+            throw new MalformedException("A move has no destination.");
+        return _contents?.Index.Find(key, hash) is { } address and not 0
+            ? address
+            : throw new MalformedException("A move refers to an entry that this copy does not have.");
+    }
+
+    private void EndMove(KeyspaceContents contents, ReadOnlySpan<byte> key, ulong hash, ulong version)
+    {
         _store.Moving = null;
         _indexes?.AfterChange(key, hash);
         AfterMutation(contents, version);
     }
 }
 
-/// <summary>A collection between the two steps of a move.</summary>
+/// <summary>A value between the two steps of a move or a copy.</summary>
+internal abstract record MovingValue;
+
 /// <param name="Source">The contents that held it.</param>
 /// <param name="Stored">The value of its record.</param>
-internal sealed record MovingCollection(KeyspaceContents Source, byte[] Stored)
+internal sealed record MovingCollection(KeyspaceContents Source, byte[] Stored) : MovingValue
 {
     public long TreeBytes => new StoredCollection(Stored).TreeBytes;
+}
+
+/// <param name="Array">A dedicated array with its record.</param>
+/// <param name="IsShared">Whether a snapshot may read the value in that array.</param>
+internal sealed record MovingString(byte[] Array, bool IsShared) : MovingValue
+{
+    public ReadOnlySpan<byte> Value => new Record(ref Array[0]).Value;
+
+    /// <summary>Takes a record's array, or copies a record that is in a slot.</summary>
+    public static MovingString Of(RecordHeap heap, ulong address)
+    {
+        var record = new Record(ref heap.At(address));
+        if (record.IsLarge)
+            return new MovingString(heap.LargeAt(address), heap.IsShared(address));
+        byte[] array = new byte[Record.LargeLength(keyLength: 0, record.ValueLength)];
+        Record.WriteLarge(array, key: [], record.Value, expiry: 0, version: 0);
+        return new MovingString(array, IsShared: false);
+    }
+
+    /// <summary>Returns whether the record with a new key belongs in a dedicated array, and fits in this one.</summary>
+    public bool SuitsKeyOf(int length) =>
+        Record.NeedsArray(length, Value.Length) && Record.LargeHeaderBytes + Value.Length + length <= Array.Length;
 }

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Grid.Formats.Collections;
-using Grid.Formats.Mutations;
 using Grid.Storage.Collections;
 using Grid.Storage.Index;
 using Grid.Storage.Pages;
@@ -14,7 +13,7 @@ namespace Grid.Storage;
 /// A keyspace's records and their index, which a clear detaches as a unit. The instance lives until the keyspace and all snapshots have
 /// released it.
 /// </summary>
-internal sealed class KeyspaceContents
+internal sealed partial class KeyspaceContents
 {
     /// <summary>The cost of searching one index segment for trees, in pages released.</summary>
     private const int SegmentCostPages = 64;
@@ -192,7 +191,7 @@ internal sealed class KeyspaceContents
                 return address;
             }
         }
-        else if (large && old.IsLarge && Heap.CanReuseLarge(address, Record.LargeHeaderBytes + key.Length + value.Length))
+        else if (large && old.IsLarge && Heap.CanReuseLarge(address, Record.LargeLength(key.Length, value.Length)))
         {
             Index.Enter(place);
             Record.WriteLarge(Heap.LargeAt(address), key, value, expiry, version, flags);
@@ -206,32 +205,6 @@ internal sealed class KeyspaceContents
         Supplant(place, address, written);
         Count(valueBytes, withExpiry);
         return written;
-    }
-
-    /// <summary>Patches a string whose new <paramref name="length"/> needs a dedicated array, in place if its array allows that.</summary>
-    /// <remarks>A string that outgrows its array gets spare capacity, so that appending takes amortized constant time.</remarks>
-    public void PatchLarge(in SlotPlace place, ReadOnlySpan<byte> patch, int length, long expiry, ulong version)
-    {
-        ulong address = place.Address;
-        var old = new Record(ref Heap.At(address));
-        (int oldLength, int withExpiry) = (old.ValueLength, (expiry != 0 ? 1 : 0) - (old.HasExpiry ? 1 : 0));
-        int bytes = Record.LargeHeaderBytes + old.KeyLength + length;
-        if (old.IsLarge && Heap.CanReuseLarge(address, bytes))
-        {
-            Index.Enter(place);
-            StringPart.Apply(patch, Record.ResizeLarge(Heap.LargeAt(address), length, expiry, version), oldLength);
-            Index.Exit(place);
-        }
-        else
-        {
-            byte[] array = Heap.AllocateLarge(length > oldLength ? bytes + (bytes / 8) : bytes, out address);
-            Record.WriteLarge(array, old.Key, old.Value, expiry, version);
-            StringPart.Apply(patch, Record.ResizeLarge(array, length, expiry, version), oldLength);
-            Supplant(place, place.Address, address);
-        }
-
-        NoteLargeExpiry(address, expiry);
-        Count(length - oldLength, withExpiry);
     }
 
     /// <summary>Sets an entry's expiry and version.</summary>
@@ -356,7 +329,7 @@ internal sealed class KeyspaceContents
         ulong address;
         if (Record.NeedsArray(key.Length, value.Length))
         {
-            byte[] array = Heap.AllocateLarge(Record.LargeHeaderBytes + key.Length + value.Length, out address);
+            byte[] array = Heap.AllocateLarge(Record.LargeLength(key.Length, value.Length), out address);
             Record.WriteLarge(array, key, value, expiry, version, flags);
         }
         else

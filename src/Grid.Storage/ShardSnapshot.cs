@@ -258,12 +258,12 @@ public sealed class ShardSnapshot : IDisposable
             if (takeKept)
             {
                 // A write that ran out of memory left its record both in place and copied, and its retry copied it again.
-                Record kept = _kept.Open(part.TakeKept(), out long expiry, out ulong version);
-                if (hash == emitted && kept.Key.SequenceEqual(emittedKey))
+                Record kept = _kept.Open(part.TakeKept(), out ReadOnlySpan<byte> keptKey, out long expiry, out ulong version);
+                if (hash == emitted && keptKey.SequenceEqual(emittedKey))
                     continue;
                 emitted = hash;
-                emittedKey = kept.Key;
-                budget.Bytes -= Emit(kept, expiry, version, sink);
+                emittedKey = keptKey;
+                budget.Bytes -= Emit(keptKey, kept, expiry, version, sink);
                 continue;
             }
 
@@ -271,20 +271,20 @@ public sealed class ShardSnapshot : IDisposable
             var record = new Record(ref contents.Heap.At(live.Address));
             emitted = hash;
             emittedKey = record.Key;
-            budget.Bytes -= Emit(record, record.Expiry, record.Version, sink);
+            budget.Bytes -= Emit(emittedKey, record, record.Expiry, record.Version, sink);
             hasLive = NextLive(contents, ref live, last, ref budget);
         }
     }
 
     /// <returns>The size of the record's key and value, in bytes.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private int Emit(Record record, long expiry, ulong version, ISnapshotSink sink)
+    private int Emit(ReadOnlySpan<byte> key, Record record, long expiry, ulong version, ISnapshotSink sink)
     {
         EntriesDone++;
         if (record.IsCollection)
-            return record.KeyLength + EmitCollection(record.Key, new StoredCollection(record.Value), expiry, version, sink);
-        sink.OnEntry(record.Key, record.Value, expiry, version);
-        return record.KeyLength + record.ValueLength;
+            return key.Length + EmitCollection(key, new StoredCollection(record.Value), expiry, version, sink);
+        sink.OnEntry(key, record.Value, expiry, version);
+        return key.Length + record.ValueLength;
     }
 
     /// <returns>The size of the items that the sink has received.</returns>

@@ -21,8 +21,8 @@ public sealed partial class ShardStore
     /// <summary>The <see cref="StagingKeyspace"/>, or null. <see cref="Keyspaces"/> and <see cref="Entries"/> leave it out.</summary>
     internal Keyspace? Staging => Find(StagingKeyspace.Name);
 
-    /// <summary>The collection that is between the two steps of a move, or null.</summary>
-    internal MovingCollection? Moving { get; set; }
+    /// <summary>The value that is between the two steps of a move, or null.</summary>
+    internal MovingValue? Moving { get; set; }
 
     /// <summary>Creates a working copy for reading collections and for drafts.</summary>
     internal OpenCollection CreateOpenCollection() => new(Nodes, _treeEditor);
@@ -53,7 +53,7 @@ public sealed partial class ShardStore
 
     private void AbandonMove()
     {
-        if (Moving is { TreeBytes: > 0 } moving)
+        if (Moving is MovingCollection { TreeBytes: > 0 } moving)
             Nodes.Abandon(new StoredCollection(moving.Stored).Tree);
         Moving = null;
     }

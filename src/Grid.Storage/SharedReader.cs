@@ -165,7 +165,7 @@ internal readonly unsafe struct SharedReader(PagePool pool, SequenceStripes stri
             return SharedLookup.Torn;
         if (!bytes.Slice(shape.KeyOffset, shape.KeyLength).SequenceEqual(key))
             return SharedLookup.NotFound;
-        value = bytes.Slice(shape.KeyOffset + shape.KeyLength, shape.ValueLength);
+        value = bytes.Slice(shape.ValueOffset, shape.ValueLength);
         version = shape.Version;
         expiryMs = shape.Expiry;
         return shape.IsCollection ? SharedLookup.Collection : SharedLookup.Found;

@@ -76,7 +76,7 @@ internal static class ChangeCommand
                 Patch(transaction, entry, change.Body);
                 break;
             case KeyChangeKind.MoveTo when moved?.Type is not (null or EntryType.String):
-                entry.TakeCollection(moved);
+                entry.Take(moved);
                 break;
             case KeyChangeKind.Create:
                 entry.Delete();

@@ -93,18 +93,16 @@ internal static class KeyCommands
         return destination != source ? destination : throw new CommandException("ERR source and destination objects are the same");
     }
 
-    /// <summary>Moves a value and its expiry. Strings are copied, and so are collections between shards.</summary>
+    /// <summary>Moves a value and its expiry. If the log cannot refer to the stored value, it is copied.</summary>
     internal static bool TryMove(Entry source, Entry destination, bool replaces)
     {
-        if (source.Type is null or EntryType.String || (destination.Exists && !replaces) || !CanMove(source, destination))
+        if (source.Type is null || (destination.Exists && !replaces) || !destination.CanTake(source))
             return TryCopy(source, destination, replaces) && source.Delete();
-        destination.TakeCollection(source);
+        destination.Take(source);
         return true;
     }
 
-    private static bool CanMove(Entry source, Entry destination) => source.Shard == destination.Shard || source.MovableBytes == 0;
-
-    /// <summary>Copies a value and its expiry. The log carries the whole value, so the limits on a call's changes apply.</summary>
+    /// <summary>Copies a value and its expiry. The limits on a call's changes apply.</summary>
     private static bool TryCopy(Entry source, Entry destination, bool replaces)
     {
         if (source.Type is not { } type || (destination.Exists && !replaces))
@@ -114,15 +112,15 @@ internal static class KeyCommands
             source.TryGetString(out ReadOnlySpan<byte> value);
             destination.SetString(value);
         }
+        else if (destination.TryCopyTree(source))
+        {
+            return true;
+        }
         else
         {
             destination.Delete();
-            Collection items = source.Find(type)!, copy = destination.FindOrCreate(type);
-            for (long rank = 0; rank < items.Count; rank++)
-            {
-                Item item = items[rank];
-                copy.Insert(rank, item.Key, item.Value);
-            }
+            Collection items = source.Find(type)!;
+            destination.FindOrCreate(type).AppendAll(items);
         }
 
         destination.SetExpiry(source.ExpiresAtMs);

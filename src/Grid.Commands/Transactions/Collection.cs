@@ -154,6 +154,18 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         Growth += new Item(key, value).PackedLength;
     }
 
+    /// <summary>Appends all items of another collection. A void evaluation may append none.</summary>
+    public void AppendAll(Collection source)
+    {
+        if (source.Entry.Edits.IsEmpty && source._remote?.Stored.DemandAll() is false)
+            return;
+        for (long rank = 0; rank < source.Count; rank++)
+        {
+            Item item = source[rank];
+            Insert(Count, item.Key, item.Value);
+        }
+    }
+
     public void Replace(long rank, ReadOnlySpan<byte> value)
     {
         Add(ItemEdit.Replace(rank, value));

@@ -90,20 +90,20 @@ internal sealed partial class Entry(Transaction transaction)
     }
 
     /// <summary>The size of the stored entry or of the change, whichever is larger. Reading it makes the call depend on nothing.</summary>
-    public long RoughBytes => _change is null ? _storedBytes : Math.Max(_storedBytes, _body.Buffer.Length);
+    public long RoughBytes => _change is null ? _origin?._storedBytes ?? 0 : Math.Max(_storedBytes, _body.Buffer.Length);
 
     /// <summary>An estimate of the bytes that the change adds. It is negative if the entry shrinks.</summary>
     internal long Growth => _importedGrowth ?? Change switch
     {
         KeyChangeKind.Set or KeyChangeKind.Create => Storage.Keyspace.BytesOf(Key.Length, _body.Buffer.Length, _expiry != 0) - _storedBytes,
-        KeyChangeKind.Patch => _patch!.Length - UnpatchedLength,
+        KeyChangeKind.Patch => _origin!._storedBytes + _patch!.Length - UnpatchedLength - _storedBytes,
         KeyChangeKind.Edit => _origin!._storedBytes + _collection!.Growth - _storedBytes,
         KeyChangeKind.Delete => -_storedBytes,
         _ => (_origin?._storedBytes ?? 0) - _storedBytes,
     };
 
     /// <summary>Whether a command has written the entry, even if there is no net <see cref="Change"/>.</summary>
-    internal bool IsWritten => _change is not null;
+    internal bool IsWritten => _change is not null || _isMoved;
 
     /// <summary>Whether the call has read the stored string or required its version, so that its write is not based on an older one.</summary>
     internal bool IsObserved { get; set; }
@@ -175,7 +175,7 @@ internal sealed partial class Entry(Transaction transaction)
     {
         if (StagedKey is not null)
         {
-            WriteMove(changes, idOf(StagingKeyspace.Name), StagedKey, idOf(Keyspace), _expiry);
+            WriteMove(changes, MoveKind.Collection, idOf(StagingKeyspace.Name), StagedKey, idOf(Keyspace), _expiry);
             return;
         }
 
@@ -232,7 +232,7 @@ internal sealed partial class Entry(Transaction transaction)
         edit.Write(_body.Buffer);
     }
 
-    internal void DropChange() => (_change, _isMoved, _events) = (null, false, null);
+    internal void DropChange() => (_change, _isMoved, _events, _copiedBytes) = (null, false, null, 0);
 
     internal void Close(bool isReused)
     {
@@ -248,6 +248,7 @@ internal sealed partial class Entry(Transaction transaction)
         IsObserved = false;
         IsValidated = false;
         _addressEvaluation = 0;
+        _copiedBytes = 0;
         (_remote, _isUntouched, _isRead, _isWatched, _importedGrowth, MayExpireBeforeValidation) = (null, false, false, false, null, false);
     }
 

@@ -28,6 +28,9 @@ internal interface IShardRules
     /// <summary>Returns whether a change to a string must be logged with the whole value, because a watcher needs that.</summary>
     bool NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) => false;
 
+    /// <summary>Whether every reader of the log can repeat the move of a string or the copy of a collection from its key alone.</summary>
+    bool CanLogReferences => false;
+
     /// <summary>Returns whether an entry that is missing or expired in memory may exist elsewhere, so that reading it is a miss.</summary>
     bool NeedsFetch(Entry entry) => false;
 

@@ -204,7 +204,9 @@ internal static class KeyFetches
             if (!isSearch)
             {
                 WriteItems(items, start, end, limits, reply);
-                if (type == EntryType.SortedSet && request.Current.IsWritten)
+
+                // A range from the start already has the member item of each score item in it.
+                if (type == EntryType.SortedSet && request.Current.IsWritten && start > 0)
                     WriteMemberItems(items, start, end, limits, reply);
                 continue;
             }

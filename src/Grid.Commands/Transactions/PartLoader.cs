@@ -64,7 +64,7 @@ internal static class PartLoader
         }
 
         while (part.TryReadMove(out (int Source, int Destination, long Expiry) move))
-            transaction.AddMove(transaction.Entries[move.Source], transaction.Entries[move.Destination], move.Expiry);
+            transaction.AddMove(new EntryMove(transaction.Entries[move.Source], transaction.Entries[move.Destination], move.Expiry));
         conflict = default;
         return true;
     }

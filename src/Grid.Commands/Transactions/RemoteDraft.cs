@@ -19,6 +19,9 @@ internal sealed class RemoteDraft
         _root = StoredRun(0, stored.Count);
     }
 
+    /// <summary>The items without the edits.</summary>
+    public RemoteItems Stored => _stored;
+
     /// <inheritdoc cref="RemoteItems.IsTree"/>
     public bool IsTree => _stored.IsTree;
 

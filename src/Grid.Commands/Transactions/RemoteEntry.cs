@@ -165,6 +165,14 @@ internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte
         _requests.Add(new ItemRequest(start, end, null));
     }
 
+    /// <summary>Reports a miss of a range of ranks that the call is known to need.</summary>
+    public void MissRanks(long start, long end)
+    {
+        view.Miss(this, StoredBytes);
+        if (_lastRange < _sentRequests || _requests[_lastRange] != new ItemRequest(start, end, null))
+            RequestRanks(start, end);
+    }
+
     /// <summary>Reports a miss of an item within a range of ranks that are all missing.</summary>
     public void MissRank(long rank, long gapStart, long gapEnd)
     {

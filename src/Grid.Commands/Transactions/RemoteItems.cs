@@ -23,6 +23,12 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
     private const int MaxReadAheadItemBytes = 4 << 10;
     private const int MaxWholeBytes = 16 << 20;
 
+    /// <summary>The size of the fetched items up to which <see cref="DemandAll"/> requests them again.</summary>
+    private const int MaxRefetchedBytes = 64 << 10;
+
+    /// <summary>A rank, an empty key and an empty value.</summary>
+    private const int MinReplyBytesPerItem = 3;
+
     /// <summary>In the order of their ranks, and so of their keys.</summary>
     private readonly List<FetchedItem> _items = [];
     private long _lastReadRank;
@@ -30,6 +36,7 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
     private long _readsBeforeRound;
     private int _rounds;
     private bool _hasMissedInRound;
+    private bool _wantsAll;
 
     /// <summary>The number of items in the collection.</summary>
     public long Count => count;
@@ -87,11 +94,31 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
         return false;
     }
 
+    /// <summary>Returns whether all items have been fetched. Otherwise it reports a miss, and requests them as one range.</summary>
+    public bool DemandAll()
+    {
+        int first = 0;
+        while (first < _items.Count && _items[first] is { HasValue: true } item && item.Rank == first)
+            first++;
+        if (first == count)
+            return true;
+
+        // A reply can repeat the few leading items more cheaply than the member items of a partial range.
+        entry.GuardGroup(missesValue: true);
+        entry.MissRanks(FetchedBytes <= MaxRefetchedBytes ? 0 : first, count);
+        _wantsAll = true;
+        return false;
+    }
+
     /// <inheritdoc cref="RemoteEntry.Accept"/>
     public void Accept(ref SpanReader reader, byte[] reply)
     {
-        bool isOrdered = true;
+        if (_wantsAll)
+            _items.EnsureCapacity(_items.Count + (int)Math.Min(count, reader.Remaining / MinReplyBytesPerItem));
+        _wantsAll = false;
         int added = 0;
+        int firstUnmerged = 0;
+        bool isOrdered = true;
         _rounds++;
         _readsBeforeRound = _reads;
         _hasMissedInRound = false;
@@ -104,16 +131,17 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
             if (++added <= MaxInsertedItems)
             {
                 Insert(item);
+                firstUnmerged = _items.Count;
                 continue;
             }
 
-            isOrdered &= _items[^1].Rank < item.Rank;
+            isOrdered &= _items.Count == firstUnmerged || _items[^1].Rank < item.Rank;
             _items.Add(item);
         }
 
         FetchedBytes += reader.Position;
-        if (!isOrdered)
-            SortAndRemoveDuplicates();
+        if (added > MaxInsertedItems)
+            Merge(firstUnmerged, isOrdered);
     }
 
     private void NoteRead(long rank)
@@ -174,15 +202,24 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
             _items[index] = item;
     }
 
-    private void SortAndRemoveDuplicates()
+    /// <summary>Merges the items from an index on with the earlier ones. Of two with one rank, it keeps one that has its value.</summary>
+    private void Merge(int firstNew, bool areNewOrdered)
     {
         Span<FetchedItem> items = CollectionsMarshal.AsSpan(_items);
-        items.Sort(static (left, right) => left.Rank != right.Rank ? left.Rank.CompareTo(right.Rank) : right.HasValue.CompareTo(left.HasValue));
-        int kept = 0;
-        foreach (FetchedItem item in items)
+        if (!areNewOrdered)
+            items[firstNew..].Sort(static (left, right) => left.Rank.CompareTo(right.Rank));
+        int kept = firstNew;
+        while (kept > 0 && items[kept - 1].Rank >= items[firstNew].Rank)
+            kept--;
+        FetchedItem[] displaced = items[kept..firstNew].ToArray();
+        for (int older = 0, newer = firstNew; older < displaced.Length || newer < items.Length;)
         {
+            bool takesOlder = newer == items.Length || (older < displaced.Length && displaced[older].Rank <= items[newer].Rank);
+            FetchedItem item = takesOlder ? displaced[older++] : items[newer++];
             if (kept == 0 || items[kept - 1].Rank != item.Rank)
                 items[kept++] = item;
+            else if (item.HasValue)
+                items[kept - 1] = item;
         }
 
         _items.RemoveRange(kept, _items.Count - kept);

@@ -24,7 +24,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
 
     private readonly EntryPool _pool = new();
     private readonly OpenEntries _open = new();
-    private readonly List<(Entry Source, Entry Destination, long Expiry)> _moves = [];
+    private readonly List<EntryMove> _moves = [];
     private WriteBudget _written;
     private WorkMeter _work = new();
     private long _clockMs;
@@ -94,6 +94,9 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
 
     internal ShardStore Store => store;
 
+    /// <inheritdoc cref="IShardRules.CanLogReferences"/>
+    internal bool CanLogReferences => rules.CanLogReferences;
+
     /// <summary>A positive number that changes whenever the store may have changed.</summary>
     internal long Evaluation { get; private set; } = 1;
 
@@ -145,10 +148,10 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <param name="idOf">Returns the ID of a keyspace.</param>
     public void WriteChanges(PooledBuffer changes, Func<string, int> idOf)
     {
-        foreach ((Entry source, Entry destination, long expiry) in _moves)
+        foreach ((Entry source, Entry destination, long expiry, MoveKind kind) in _moves)
         {
             if (source.Remote is null)
-                destination.WriteMove(changes, idOf(source.Keyspace), source.Key, idOf(destination.Keyspace), expiry);
+                destination.WriteMove(changes, kind, idOf(source.Keyspace), source.Key, idOf(destination.Keyspace), expiry);
         }
 
         foreach (Entry entry in Entries)
@@ -185,10 +188,13 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
         {
             if (!entry.IsChanged || entry.Keyspace != keyspace)
                 continue;
-            bytes += entry.Growth;
+            bytes += entry.Growth - entry.KeptCopyBytes;
             entries += (entry.Exists ? 1 : 0) - (entry.StoredState == EntryState.Live ? 1 : 0);
         }
 
+        // Every copy needs memory, even if a later change replaces it.
+        foreach (EntryMove move in _moves)
+            bytes += move.Destination.Keyspace == keyspace ? move.CopiedBytes : 0;
         return (bytes, entries);
     }
 
@@ -257,7 +263,10 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>Counts an edit of a collection that the call has created.</summary>
     internal void CountCreated(int bytes) => _written.CountCreated(bytes, IsUnreplicated);
 
-    internal void AddMove(Entry source, Entry destination, long expiry) => _moves.Add((source, destination, expiry));
+    /// <inheritdoc cref="WriteBudget.TryCountCopied"/>
+    internal bool TryCountCopied(long bytes) => _written.TryCountCopied(bytes);
+
+    internal void AddMove(in EntryMove move) => _moves.Add(move);
 
     internal long DefaultExpiry(string keyspace) =>
         !IsFollowing && rules.DefaultTimeToLiveMs(keyspace) is > 0 and var timeToLive ? _clockMs + timeToLive : 0;

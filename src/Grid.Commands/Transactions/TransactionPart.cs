@@ -62,7 +62,7 @@ internal ref struct TransactionPart
     /// <summary>Encodes the part of some entries, which are all of one shard.</summary>
     public static byte[] Encode(
         List<Entry> entries,
-        List<(Entry Source, Entry Destination, long Expiry)> moves,
+        List<EntryMove> moves,
         LimitExemption exemption,
         bool isFollowing,
         long latestUniqueId)
@@ -86,7 +86,7 @@ internal ref struct TransactionPart
                 entry.ExportChange().Write(part);
         }
 
-        foreach ((Entry source, Entry destination, long expiry) in moves)
+        foreach ((Entry source, Entry destination, long expiry, _) in moves)
         {
             if (source.Shard != entries[0].Shard)
                 continue;

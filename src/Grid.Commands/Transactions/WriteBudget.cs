@@ -8,6 +8,7 @@ internal struct WriteBudget
     private const int MaxUnreplicatedBytes = 1 << 30;
 
     private long _createdBytes;
+    private long _copiedBytes;
 
     /// <inheritdoc cref="Transaction.WrittenBytes"/>
     public long Bytes { get; private set; }
@@ -24,10 +25,18 @@ internal struct WriteBudget
     /// <exception cref="CommandException">The created collections would be too large.</exception>
     public void CountCreated(int bytes, bool isUnreplicated)
     {
-        if (_createdBytes + bytes > (isUnreplicated ? MaxUnreplicatedBytes : Transaction.MaxCreatedBytes))
+        if (_createdBytes + _copiedBytes + bytes > (isUnreplicated ? MaxUnreplicatedBytes : Transaction.MaxCreatedBytes))
             throw CommandException.ResultTooLarge();
         _createdBytes += bytes;
         Bytes += bytes;
+    }
+
+    /// <summary>Counts a copy of a stored collection, unless it exceeds the limit on created collections.</summary>
+    public bool TryCountCopied(long bytes)
+    {
+        bool fits = _createdBytes + _copiedBytes + bytes <= Transaction.MaxCreatedBytes;
+        _copiedBytes += fits ? bytes : 0;
+        return fits;
     }
 
     /// <summary>Counts a change that another shard has evaluated and checked.</summary>

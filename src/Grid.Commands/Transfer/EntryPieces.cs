@@ -55,7 +55,7 @@ internal static class EntryPieces
         }
 
         if (staged is not null)
-            entry.TakeCollection(staged);
+            entry.Take(staged);
 
         // A moved entry without an expiry must not get its keyspace's default.
         if (piece.ExpiryUnixMs != 0 || isTrusted)

@@ -25,10 +25,12 @@ internal enum KeyChangeKind : byte
     /// <summary>Overwrites parts of an existing string, and extends it with zeros as needed.</summary>
     Patch = 6,
 
-    /// <summary>Removes a collection's entry, and keeps its items for the next change.</summary>
+    /// <summary>Removes an entry, and keeps its value for the next change. A string requires format level 5.</summary>
     MoveFrom = 7,
 
-    /// <summary>Replaces an entry of any type with the collection of the preceding <see cref="MoveFrom"/>.</summary>
+    /// <summary>
+    /// Replaces an entry of any type with the collection of the preceding <see cref="MoveFrom"/> or <see cref="CopyFrom"/>.
+    /// </summary>
     MoveTo = 8,
 
     /// <summary>
@@ -36,10 +38,16 @@ internal enum KeyChangeKind : byte
     /// mutation has this for all of its user keys or for none.
     /// </summary>
     Events = 9,
+
+    /// <summary>Replaces an entry of any type with the string of the preceding <see cref="MoveFrom"/>. Format level 5.</summary>
+    MoveStringTo = 10,
+
+    /// <summary>Changes nothing, but keeps a copy of a collection for the next change. Format level 5.</summary>
+    CopyFrom = 11,
 }
 
 /// <summary>The effect of a <see cref="MutationKind.Compound"/> mutation on one key.</summary>
-/// <remarks>The changes apply in order. Apart from moves and events, a key occurs at most once in a mutation.</remarks>
+/// <remarks>The changes apply in order. Apart from moves, copies and events, a key occurs at most once in a mutation.</remarks>
 internal readonly ref struct KeyChange
 {
     private const int MaxOverheadBytes = 2 + (3 * BufferFields.VarIntBytesMax) + BufferFields.VarLongBytesMax;
@@ -63,7 +71,7 @@ internal readonly ref struct KeyChange
     public static KeyChange Read(scoped ref SpanReader reader)
     {
         var kind = (KeyChangeKind)reader.ReadByte();
-        if (kind is 0 or > KeyChangeKind.Events)
+        if (kind is 0 or > KeyChangeKind.CopyFrom)
             throw new MalformedException($"Key change kind {(byte)kind} is not known to this version.");
         KeyChange change = new()
         {
@@ -91,8 +99,9 @@ internal readonly ref struct KeyChange
         buffer.Advance(HasBody(Kind) ? BufferFields.WriteBytes(bytes, at, Body) : at);
     }
 
-    private static bool HasExpiry(KeyChangeKind kind) => kind is not (KeyChangeKind.Delete or KeyChangeKind.MoveFrom or KeyChangeKind.Events);
+    private static bool HasExpiry(KeyChangeKind kind) =>
+        kind is not (KeyChangeKind.Delete or KeyChangeKind.MoveFrom or KeyChangeKind.CopyFrom or KeyChangeKind.Events);
 
     private static bool HasBody(KeyChangeKind kind) =>
-        kind is not (KeyChangeKind.Delete or KeyChangeKind.Expire or KeyChangeKind.MoveFrom or KeyChangeKind.MoveTo);
+        kind is KeyChangeKind.Set or KeyChangeKind.Edit or KeyChangeKind.Create or KeyChangeKind.Patch or KeyChangeKind.Events;
 }

@@ -78,6 +78,12 @@ internal static class CompoundApplier
             case KeyChangeKind.MoveTo:
                 keyspace.MoveTo(change.Key, hash, change.ExpiryUnixMs, version);
                 break;
+            case KeyChangeKind.MoveStringTo:
+                keyspace.MoveStringTo(change.Key, hash, change.ExpiryUnixMs, version);
+                break;
+            case KeyChangeKind.CopyFrom:
+                keyspace.CopyFrom(change.Key, hash, version);
+                break;
             default:
                 keyspace.SetExpiry(change.Key, hash, change.ExpiryUnixMs, version);
                 break;

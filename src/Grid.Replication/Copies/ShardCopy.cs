@@ -149,6 +149,9 @@ public sealed class ShardCopy : IDisposable
     /// <summary>Whether the journal is behind only because the process has run out of memory or file handles.</summary>
     internal bool IsJournalStarved { get; set; }
 
+    /// <summary>Whether another cluster has read this copy. Its link needs the values of renamed strings and copied collections.</summary>
+    internal bool IsExported { get; set; }
+
     /// <summary>How the copy was restored from disk, or null if it was not.</summary>
     public DiskOrigin? RestoredFrom { get; private set; }
 

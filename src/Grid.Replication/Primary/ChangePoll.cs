@@ -1,6 +1,7 @@
 using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
+using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Copies;
@@ -25,7 +26,7 @@ internal sealed class ChangePoll
     /// <summary>The maximum log bytes scanned at once. At this limit the poll is answered, even if only with a new position.</summary>
     private const int MaxExamined = 1 << 20;
 
-    /// <summary>The size up to which a page takes the values of patched strings.</summary>
+    /// <summary>The size up to which a page takes the values of patched and moved strings.</summary>
     private const int MaxPatchedPageBytes = 65 << 20;
 
     private readonly string _keyspace;
@@ -195,7 +196,8 @@ internal sealed class ChangePoll
         };
     }
 
-    private bool Concerns(in KeyChange change, int keyspace) => change.Keyspace == keyspace && _filter.Matches(change.Key);
+    private bool Concerns(in KeyChange change, int keyspace) =>
+        change.Keyspace == keyspace && change.Kind != KeyChangeKind.CopyFrom && _filter.Matches(change.Key);
 
     /// <summary>Adds a mutation's changes. Those of a compound mutation share its version and are never split between pages.</summary>
     private void Add(ChangePageWriter page, ShardStore store, in Mutation mutation, int keyspace, ulong version, Instant now)
@@ -223,8 +225,8 @@ internal sealed class ChangePoll
             if (!Concerns(change, keyspace) || (change.Kind == KeyChangeKind.Events) != reportsEvents)
                 continue;
             ReadOnlySpan<byte> value = change.Body;
-            if (change.Kind == KeyChangeKind.Patch && _withValues
-                && !(TryGetPatched(store, change, version, out value) && page.Length + value.Length <= MaxPatchedPageBytes))
+            if (change.Kind is KeyChangeKind.Patch or KeyChangeKind.MoveStringTo && _withValues
+                && !(TryGetUnlogged(store, change, version, out value) && page.Length + value.Length <= MaxPatchedPageBytes))
             {
                 _hasMissed = true;
                 continue;
@@ -234,7 +236,7 @@ internal sealed class ChangePoll
             {
                 Kind = change.Kind switch
                 {
-                    KeyChangeKind.Set or KeyChangeKind.Patch => MutationKind.Set,
+                    KeyChangeKind.Set or KeyChangeKind.Patch or KeyChangeKind.MoveStringTo => MutationKind.Set,
                     KeyChangeKind.Delete or KeyChangeKind.MoveFrom => MutationKind.Delete,
                     KeyChangeKind.Events => MutationKind.Compound,
                     _ => MutationKind.Expire,
@@ -260,12 +262,12 @@ internal sealed class ChangePoll
         return false;
     }
 
-    /// <summary>Gets the value that a patch produced. Only the store has it, and only until the entry changes again.</summary>
-    private static bool TryGetPatched(ShardStore store, scoped in KeyChange patch, ulong version, out ReadOnlySpan<byte> value)
+    /// <summary>Gets the string that a patch or a move produced. Only the store has it, until the entry changes again.</summary>
+    private static bool TryGetUnlogged(ShardStore store, scoped in KeyChange change, ulong version, out ReadOnlySpan<byte> value)
     {
         EntryView entry = default;
-        store.Find(patch.Keyspace)?.Lookup(patch.Key, KeyHash.Compute(patch.Key), nowMs: 0, out entry);
+        store.Find(change.Keyspace)?.Lookup(change.Key, KeyHash.Compute(change.Key), nowMs: 0, out entry);
         value = entry.Value;
-        return entry.Version == version;
+        return entry.Version == version && entry.Type == EntryType.String;
     }
 }

@@ -247,6 +247,9 @@ public sealed record PrimaryOptions
     /// <summary>The settings of delta syncs, or null to offer none.</summary>
     internal DeltaOptions? Delta { get; init; }
 
+    /// <summary>The cluster's format level, which limits what the log may contain.</summary>
+    internal int FormatLevel { get; init; } = FormatLevels.Current;
+
     /// <summary>The number of storage maintenance steps per tick. Each takes less than a microsecond.</summary>
     public int UpkeepSteps { get; init; } = 256;
 

@@ -42,6 +42,7 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
     public void Read(ShardCopy copy, in PrimaryState primary, in LogCursor cursor, PooledBuffer runs)
     {
         LogPosition after = LogPosition.Of(cursor.After);
+        copy.IsExported = true;
 
         // Until its barrier is committed, a primary's committed offset can be lower than its predecessor's.
         if (copy.History.EpochAt(primary.Committed) != primary.Epoch)
@@ -167,7 +168,7 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
         {
             KeyChange change = KeyChange.Read(ref changes);
             byte[]? name = NameOf(change.Keyspace);
-            if (change.Kind == KeyChangeKind.MoveFrom)
+            if (change.Kind is KeyChangeKind.MoveFrom or KeyChangeKind.CopyFrom)
                 TranslateMove(name, change, KeyChange.Read(ref changes), named);
             else if (name is not null && change.Kind != KeyChangeKind.Events)
                 new NamedChange(name, change).Write(named);
@@ -177,9 +178,9 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
     private void TranslateMove(byte[]? fromName, in KeyChange moveFrom, in KeyChange moveTo, PooledBuffer named)
     {
         byte[]? toName = NameOf(moveTo.Keyspace);
-        if (fromName is null)
+        if (fromName is null || moveFrom.Kind == KeyChangeKind.CopyFrom || moveTo.Kind == KeyChangeKind.MoveStringTo)
         {
-            // The follower lacks the collection, and the log does not have it.
+            // The log does not have the value. The follower either lacks it, or may be unable to repeat the change.
             _isLost |= toName is not null;
             return;
         }

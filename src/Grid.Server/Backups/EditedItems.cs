@@ -46,6 +46,9 @@ internal sealed class EditedItems
         }
     }
 
+    /// <summary>Returns a copy that later edits of either one do not affect.</summary>
+    public EditedItems Copy() => new(hasOriginal: false) { _root = _root?.Copy() };
+
     /// <summary>Returns the runs in order. Original runs are in their original order.</summary>
     public IEnumerable<ItemRun> Runs()
     {
@@ -91,7 +94,7 @@ internal sealed class EditedItems
     {
         public ItemRun Run { get; } = run;
 
-        public int Priority { get; } = Random.Shared.Next();
+        public int Priority { get; private init; } = Random.Shared.Next();
 
         public Node? Left { get; private set; }
 
@@ -99,6 +102,8 @@ internal sealed class EditedItems
 
         /// <summary>The number of items in this subtree.</summary>
         public long Items { get; private set; } = run.Count;
+
+        public Node Copy() => new Node(Run) { Priority = Priority }.Link(Left?.Copy(), Right?.Copy());
 
         public Node Link(Node? left, Node? right)
         {

@@ -2,7 +2,6 @@ using Grid.Client;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
-using Grid.Formats.Queries;
 using Grid.Formats.Snapshots;
 using Grid.Formats.Transactions;
 
@@ -53,9 +52,13 @@ internal sealed class ShardBackupReader(BackupFileReader files, ShardLog? log = 
         foreach ((int id, string name) in changes.Named)
             entries.Names[id] = name;
 
-        // The keyspace to which a collection moved may be named only after the collection, so those need another pass.
+        // The keyspace to which a value moved may be named only after the value, so those need another pass.
         if (entries.BeginMoved())
-            await files.ReadBaseAsync(shard, entries, between, cancellation);
+        {
+            await files.ReadBaseAsync(shard, entries, () => entries.AddCopiesAsync(between), cancellation);
+            await entries.AddCopiesAsync(between);
+        }
+
         for (int i = 1; i < shard.Files.Count; i++)
             await files.ReadMutationsAsync(shard, i, entries.OnMutation, between, cancellation);
         if (log is not null)
@@ -81,13 +84,19 @@ internal sealed class ShardBackupReader(BackupFileReader files, ShardLog? log = 
     {
         private static readonly EditedItems Unedited = new(hasOriginal: true);
 
+        /// <summary>The further destinations of copied collections. The pieces of two collections must not alternate.</summary>
+        private readonly Queue<(MovedEntry Destination, EntryType Type, List<byte[]> Pieces)> _copies = new();
         private PieceBuilder? _pieces;
         private EditedItemsReader? _edits;
         private int _keyspace;
         private int _destination;
 
-        /// <summary>In the second pass over the checkpoint, where its moved collections end up, by their keyspace and key in it.</summary>
-        private Dictionary<int, Dictionary<byte[], (int Keyspace, byte[] Key, EntryChanges Changes)>>? _moved;
+        /// <summary>Null during the first pass over the checkpoint.</summary>
+        private MovedEntries? _moved;
+
+        /// <summary>The pieces so far of a collection that has several destinations, or null.</summary>
+        private List<byte[]>? _copiedPieces;
+        private bool _isInCollection;
 
         public Dictionary<int, string> Names { get; } = [];
 
@@ -119,8 +128,10 @@ internal sealed class ShardBackupReader(BackupFileReader files, ShardLog? log = 
 
         public void OnEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs)
         {
-            if (_moved is null && changes.Keeps(_keyspace, key, expiryUnixMs, out EntryChanges changed))
-                AddString(_keyspace, key, value, changed.Edits is null ? changed : throw new MalformedException("An edit refers to a string."));
+            if (_moved is not null)
+                AddMovedString(EntryChanges.NotSet, _keyspace, key, value);
+            else if (changes.Keeps(_keyspace, key, expiryUnixMs, out EntryChanges changed))
+                AddString(_keyspace, key, value, changed);
         }
 
         public void OnCollection(in CollectionPiece piece)
@@ -132,27 +143,35 @@ internal sealed class ShardBackupReader(BackupFileReader files, ShardLog? log = 
             }
             else if (piece.IsFirst)
             {
-                _edits = _moved!.TryGetValue(_keyspace, out var byKey) && byKey.TryGetValue(piece.Key.ToArray(), out var moved)
-                    ? BeginCollection(moved.Keyspace, moved.Key, piece.Type, moved.Changes)
-                    : null;
+                BeginMovedCollection(_moved!.Find(EntryChanges.NotSet, _keyspace, piece.Key), piece.Type);
             }
 
-            for (SpanReader items = new(piece.Items); _edits is not null && items.Remaining > 0;)
-                _edits.Add(Item.Read(ref items));
+            _copiedPieces?.Add(piece.Items.ToArray());
+            AddItems(_edits, piece.Items);
+            _isInCollection = !piece.IsLast;
             if (piece.IsLast)
                 _edits?.End();
         }
 
-        /// <summary>Restricts the next pass over the checkpoint to its moved collections. Returns whether there are any.</summary>
-        public bool BeginMoved()
+        /// <summary>Restricts the next pass over the checkpoint to its moved values. Returns whether there are any.</summary>
+        public bool BeginMoved() => (_moved = new MovedEntries(changes)).HasCheckpointEntries;
+
+        /// <summary>Passes on the waiting copies, unless a collection is incomplete. It calls the callback at least once.</summary>
+        public async ValueTask AddCopiesAsync(Func<ValueTask> between)
         {
-            _moved = changes.All
-                .Where(static entry => entry.Changes.MovedFrom is not null)
-                .GroupBy(static entry => entry.Changes.MovedFrom!.Value.Keyspace)
-                .ToDictionary(
-                    static group => group.Key,
-                    static group => group.ToDictionary(static entry => entry.Changes.MovedFrom!.Value.Key, ByteOrder.Instance));
-            return _moved.Count > 0;
+            await between();
+            while (!_isInCollection && _copies.TryDequeue(out var copy))
+            {
+                (int keyspace, byte[] key, EntryChanges changed) = copy.Destination;
+                EditedItemsReader? reader = BeginCollection(keyspace, key, copy.Type, changed);
+                foreach (byte[] items in copy.Pieces)
+                {
+                    AddItems(reader, items);
+                    await between();
+                }
+
+                reader?.End();
+            }
         }
 
         /// <summary>Passes on the collections that the mutations created.</summary>
@@ -182,14 +201,20 @@ internal sealed class ShardBackupReader(BackupFileReader files, ShardLog? log = 
 
         public void OnMutation(in Mutation mutation, LogPosition at)
         {
-            if (mutation.Kind == MutationKind.Set && changes.IsLeft(mutation.Keyspace, mutation.Key, at.Offset, out EntryChanges changed))
-                AddString(mutation.Keyspace, mutation.Key, mutation.Value, changed);
+            if (mutation.Kind == MutationKind.Set)
+                OnSet(at.Offset, mutation.Keyspace, mutation.Key, mutation.Value);
             for (SpanReader compound = new(mutation.Changes); compound.Remaining > 0;)
             {
                 KeyChange change = KeyChange.Read(ref compound);
-                if (change.Kind == KeyChangeKind.Set && changes.IsLeft(change.Keyspace, change.Key, at.Offset, out changed))
-                    AddString(change.Keyspace, change.Key, change.Body, changed);
+                if (change.Kind == KeyChangeKind.Set)
+                    OnSet(at.Offset, change.Keyspace, change.Key, change.Body);
             }
+        }
+
+        private static void AddItems(EditedItemsReader? reader, ReadOnlySpan<byte> encoded)
+        {
+            for (SpanReader items = new(encoded); reader is not null && items.Remaining > 0;)
+                reader.Add(Item.Read(ref items));
         }
 
         private static byte[] Patched(ReadOnlySpan<byte> value, List<byte[]> patches)
@@ -202,6 +227,28 @@ internal sealed class ShardBackupReader(BackupFileReader files, ShardLog? log = 
             foreach (byte[] patch in patches)
                 StringPart.Apply(patch, patched, length);
             return patched;
+        }
+
+        private void OnSet(long offset, int keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+        {
+            if (changes.IsLeft(keyspace, key, offset, out EntryChanges changed))
+                AddString(keyspace, key, value, changed);
+            else
+                AddMovedString(offset, keyspace, key, value);
+        }
+
+        private void AddMovedString(long setAt, int keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+        {
+            if (_moved!.Find(setAt, keyspace, key) is [var moved])
+                AddString(moved.Keyspace, moved.Key, value, moved.Changes);
+        }
+
+        private void BeginMovedCollection(IReadOnlyList<MovedEntry> destinations, EntryType type)
+        {
+            _edits = destinations is [var first, ..] ? BeginCollection(first.Keyspace, first.Key, type, first.Changes) : null;
+            _copiedPieces = destinations.Count > 1 ? [] : null;
+            for (int i = 1; i < destinations.Count; i++)
+                _copies.Enqueue((destinations[i], type, _copiedPieces!));
         }
 
         /// <returns>Null if the collection is left out.</returns>
@@ -219,6 +266,8 @@ internal sealed class ShardBackupReader(BackupFileReader files, ShardLog? log = 
 
         private void AddString(int keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, in EntryChanges changed)
         {
+            if (changed.Edits is not null)
+                throw new MalformedException("An edit refers to a string.");
             if (NameOf(keyspace) == StagingKeyspace.Name)
             {
                 bool isRecord = TransactionId.TryReadKey(key, out TransactionRecordKind kind, out TransactionId id);

@@ -21,7 +21,7 @@ internal readonly record struct EntryChanges(long SetAt, long ExpiryUnixMs, Entr
     /// <summary>The patches of a string since it was set, or since the checkpoint, in order.</summary>
     public List<byte[]>? Patches { get; init; }
 
-    /// <summary>Where the checkpoint has a collection that was moved.</summary>
+    /// <summary>The key under which the checkpoint, or the mutation that set a string, has a value that was moved or copied.</summary>
     public (int Keyspace, byte[] Key)? MovedFrom { get; init; }
 }
 
@@ -108,7 +108,16 @@ internal sealed class ShardChanges
 
     /// <summary>Returns whether the mutation at <paramref name="offset"/> was the last to write a whole string to a key.</summary>
     public bool IsLeft(int keyspace, ReadOnlySpan<byte> key, long offset, out EntryChanges changes) =>
-        _keyspaces[keyspace].TryGet(key, out changes) && changes.SetAt == offset && changes.Type == EntryType.String;
+        _keyspaces[keyspace].TryGet(key, out changes) && changes.SetAt == offset
+        && changes is { Type: EntryType.String, MovedFrom: null };
+
+    /// <summary>Returns the changes of a value that leaves its key. Only a created collection needs no other file or mutation.</summary>
+    private static EntryChanges SourceOf(Keyspace keyspace, in KeyChange change)
+    {
+        EntryChanges source = keyspace.Existing(change.Key);
+        bool isInPlace = source is { Type: EntryType.String, MovedFrom: null };
+        return isInPlace ? source with { MovedFrom = (change.Keyspace, change.Key.ToArray()) } : source;
+    }
 
     private void Add(in KeyChange change, long offset)
     {
@@ -134,12 +143,14 @@ internal sealed class ShardChanges
                 keyspace.Patch(change);
                 break;
             case KeyChangeKind.MoveFrom:
-                EntryChanges source = keyspace.Existing(change.Key);
-                bool isInPlace = source is { SetAt: EntryChanges.NotSet, MovedFrom: null };
-                _moving = isInPlace ? source with { MovedFrom = (change.Keyspace, change.Key.ToArray()) } : source;
+                _moving = SourceOf(keyspace, change);
                 keyspace.Put(change.Key, EntryChanges.Deleted);
                 break;
-            case KeyChangeKind.MoveTo:
+            case KeyChangeKind.CopyFrom:
+                EntryChanges source = SourceOf(keyspace, change);
+                _moving = source with { Edits = source.Edits?.Copy() };
+                break;
+            case KeyChangeKind.MoveTo or KeyChangeKind.MoveStringTo:
                 EntryChanges moved = _moving ?? throw new MalformedException("A move has no source.");
                 keyspace.Put(change.Key, moved with { ExpiryUnixMs = change.ExpiryUnixMs });
                 _moving = null;

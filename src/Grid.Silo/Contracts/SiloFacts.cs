@@ -136,6 +136,9 @@ internal sealed record SiloPlaces([property: Id(0)] IReadOnlyList<PrimaryPlace> 
     /// <summary>The shards of which the silo has a spare copy.</summary>
     [Id(2)] public int[]? Spares { get; init; }
 
+    /// <summary>The highest format level that the silo reads, or 0 from version 0.8.0.</summary>
+    [Id(3)] public int SupportedFormatLevel { get; init; }
+
     /// <inheritdoc cref="LayoutSilo.CapacityBytes"/>
     [Id(60)] public long CapacityBytes { get; init; }
 }

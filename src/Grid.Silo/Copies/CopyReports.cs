@@ -50,6 +50,7 @@ internal static class CopyReports
         return new SiloPlaces(places)
         {
             Restored = CountRestored(host),
+            SupportedFormatLevel = Formats.Operations.FormatLevels.Current,
             CapacityBytes = memory?.GetCapacityBytes() ?? 0,
             Spares = [.. host.All.Where(static hosted => hosted.IsSpare).Select(static hosted => hosted.Shard)],
         };

@@ -4,6 +4,7 @@ using Grid.Client.Routes;
 using Grid.Client.Routing;
 using Grid.Commands;
 using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Node;
 using Grid.Node.Copies;
@@ -80,7 +81,13 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
             NodeOptions source = ((INodeSettings)_settings).Current;
             if (!ReferenceEquals(_options?.Source, source))
             {
-                PrimaryOptions primary = source.Primary with { Replicas = 0, MinInSync = 0, ExpirySliceEntries = int.MaxValue };
+                PrimaryOptions primary = source.Primary with
+                {
+                    Replicas = 0,
+                    MinInSync = 0,
+                    ExpirySliceEntries = int.MaxValue,
+                    FormatLevel = FormatLevels.Current,
+                };
                 _options = new EngineOptions(source, source with { Primary = primary });
             }
 

@@ -40,7 +40,6 @@ internal sealed partial class ClusterBootstrap(
     private const int MaxConcurrentRecords = 16;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
 
     private readonly ClusterStateStore _store = new(services, settings.Current.RecordStorage);
     private readonly SiloFormat _format =
@@ -92,8 +91,10 @@ internal sealed partial class ClusterBootstrap(
             if (Known is null)
                 Volatile.Write(ref _knownSinceMs, time.NowMs);
             Volatile.Write(ref _known, value);
-            if (value is not null)
-                _whenKnown.TrySetResult();
+            if (value is null)
+                return;
+            settings.RaiseFormatLevel(value.FormatLevel);
+            _whenKnown.TrySetResult();
         }
     }
 
@@ -118,7 +119,7 @@ internal sealed partial class ClusterBootstrap(
             return;
 
         // ClusterWatch retries and reports a failure to save the level.
-        _ = _format.Save();
+        _ = _format.Save(state.State.FormatLevel);
         Known = state.State;
     }
 
@@ -245,6 +246,7 @@ internal sealed partial class ClusterBootstrap(
             return false;
         await CreateRecordsAsync();
         ClusterState made = _owner.Sign(new ClusterState { ShardCount = state.State.ShardCount, Bootstrapped = true, Founding = Guid.NewGuid().ToString("N") });
+        made.FormatLevel = _commonFormatLevel;
         made.InitialRestore = InitialRestoreStates.Pending;
         await _store.WriteAsync(state, made);
         Known = made;
@@ -283,6 +285,7 @@ internal sealed partial class ClusterBootstrap(
         foreach (ShardRecord record in planned)
             await records.CreateAsync(record);
         ClusterState resumed = _owner.Sign(new ClusterState { ShardCount = shardCount, Bootstrapped = true, Founding = MarkedClusterIdentity() });
+        resumed.FormatLevel = _format.Saved;
         await _store.WriteAsync(state, resumed);
         Known = resumed;
         LogResumed(shardCount);
@@ -303,6 +306,7 @@ internal sealed partial class ClusterBootstrap(
             Bootstrapped = true,
             LostUnixMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
             Founding = MarkedClusterIdentity(),
+            FormatLevel = _format.Saved,
         });
         await _store.WriteAsync(state, found);
         Known = found;
@@ -319,48 +323,6 @@ internal sealed partial class ClusterBootstrap(
             _claim = (claim.ETag, nowMs);
         return nowMs - _claim.SinceMs >= ClaimTime.TotalMilliseconds;
     }
-
-    /// <summary>
-    /// Returns whether other silos may belong to a cluster that the store has lost. If they hold copies, withdraws the claim, whose shard
-    /// count may differ from theirs.
-    /// </summary>
-    private async Task<bool> IsOfOthersAsync(StoredValue<ClusterState> state)
-    {
-        (string? lost, bool isHeld) = await WhyLostAsync();
-
-        // Read again: another silo may have bootstrapped and started primaries since the first read.
-        if (lost is null || (await _store.ReadAsync()).State.Bootstrapped)
-        {
-            _refusal = null;
-            return lost is not null;
-        }
-
-        Refuse(lost);
-        if (isHeld && state.State.IsClaimed)
-            await _store.WriteAsync(state, new ClusterState());
-        return true;
-    }
-
-    /// <summary>
-    /// Returns the reason why a cluster without metadata is not new: another silo holds copies, or did not respond and might. The reason is
-    /// null otherwise.
-    /// </summary>
-    private async Task<(string? Reason, bool IsHeld)> WhyLostAsync()
-    {
-        string[] others = [.. membership.Current.Data.Alive.Where(silo => silo != membership.Local)];
-        SiloPlaces?[] answers = await Task.WhenAll(others.Select(AskPlacesAsync));
-        int holder = Array.FindIndex(answers, static places => places?.Primaries.Count > 0);
-        if (holder >= 0)
-            return ($"the metadata store has no data for this cluster, but silo {SiloAddress.FromParsableString(others[holder]).Endpoint} hosts primaries: the store has lost the metadata, so this silo will not bootstrap a second cluster. The running silos restore what they know; if their version does not support this, restore the store", true);
-        int withCopies = CopyReports.CountRestored(host) > 0 ? -1 : Array.FindIndex(answers, static places => places?.Restored > 0);
-        if (withCopies >= 0)
-            return ($"the metadata store has no data for this cluster, but silo {SiloAddress.FromParsableString(others[withCopies]).Endpoint} has shard copies on disk, so this silo will not bootstrap an empty cluster", true);
-        int silent = Array.IndexOf(answers, null);
-        return (silent < 0 ? null : $"the metadata store has no data for this cluster, and silo {SiloAddress.FromParsableString(others[silent]).Endpoint} has not reported whether it holds copies; bootstrap waits until it responds or is declared dead", false);
-    }
-
-    private Task<SiloPlaces?> AskPlacesAsync(string silo) =>
-        services.GetRequiredService<IGridSiloServiceClient>().AskAsync(silo, static there => there.GetPlacesAsync(), AnswerTime, LogNoAnswer);
 
     private void Refuse(string reason)
     {

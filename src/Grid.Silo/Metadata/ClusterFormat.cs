@@ -9,7 +9,7 @@ namespace Grid.Silo.Metadata;
 /// <summary>Raises the format level of a cluster that an earlier version has created, before this silo serves. Thread-safe.</summary>
 /// <remarks>
 /// It asks no other silo, because every member supports the level: this silo has not joined a cluster with an outdated one, and an
-/// outdated one that joins later is removed. A new cluster has the level from its first state on.
+/// outdated one that joins later is removed. A new cluster has at least that level from its first state on.
 /// </remarks>
 internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ILogger<ClusterFormat> logger)
 {
@@ -18,7 +18,7 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ILogger<
     private readonly Lock _lock = new();
     private volatile Task? _raising;
 
-    /// <summary>Whether all reachable silos accept the formats of <see cref="FormatLevels.Current"/>.</summary>
+    /// <summary>Whether all reachable silos accept the formats of <see cref="FormatLevels.Required"/>.</summary>
     public bool IsRaised => _raising is { IsCompletedSuccessfully: true };
 
     /// <summary>Raises the level unless that has succeeded before. Concurrent callers share one attempt.</summary>
@@ -47,18 +47,18 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ILogger<
 
     private async Task StoreLevelAsync()
     {
-        if (bootstrap.Known is { FormatLevel: >= FormatLevels.Current })
+        if (bootstrap.Known is { FormatLevel: >= FormatLevels.Required })
             return;
         for (int attempt = 1; ; attempt++)
         {
             StoredValue<ClusterState> stored = await bootstrap.Store.ReadAsync();
             if (bootstrap.Owner.WhyForeign(stored.State) is { } foreign)
                 throw new OrleansConfigurationException(foreign);
-            if (!stored.State.Bootstrapped || stored.State.FormatLevel >= FormatLevels.Current)
+            if (!stored.State.Bootstrapped || stored.State.FormatLevel >= FormatLevels.Required)
                 return;
             try
             {
-                // Every write stores the current level.
+                // Every write stores the required level.
                 await bootstrap.Store.WriteAsync(stored, bootstrap.Owner.Sign(stored.State.Copy()));
                 bootstrap.Known = stored.State;
                 break;
@@ -69,7 +69,7 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ILogger<
             }
         }
 
-        LogRaised(FormatLevels.Current);
+        LogRaised(FormatLevels.Required);
     }
 
     [LoggerMessage(EventId = 2240, Level = LogLevel.Information,

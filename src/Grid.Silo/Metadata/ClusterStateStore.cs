@@ -37,16 +37,17 @@ internal sealed class ClusterStateStore(IServiceProvider services, string storag
         return state;
     }
 
-    /// <summary>Replaces the state that was read. A claimed state gets at least the current format level.</summary>
+    /// <summary>Replaces the state that was read. A claimed state gets at least the required format level.</summary>
     /// <exception cref="InconsistentStateException">The state has changed since it was read.</exception>
     public override async Task WriteAsync(StoredValue<ClusterState> read, ClusterState next)
     {
         if (next.IsClaimed)
-            next.FormatLevel = Math.Max(FormatLevels.Current, Math.Max(read.State.FormatLevel, next.FormatLevel));
+            next.FormatLevel = Math.Max(FormatLevels.Required, Math.Max(read.State.FormatLevel, next.FormatLevel));
         next.InitialRestore ??= read.State.InitialRestore;
         ClusterState stored = next.Copy();
+        string version = next.RequiredFormatLevel > FormatLevels.Required ? "0.9.0" : "0.4.0";
         if (next.RequiredFormatLevel > FormatLevels.Initial)
-            stored.ClusterId += $"{LevelSuffix}{next.RequiredFormatLevel}: this silo is too old; upgrade it to Grid 0.4.0 or later)";
+            stored.ClusterId += $"{LevelSuffix}{next.RequiredFormatLevel}: this silo is too old; upgrade it to Grid {version} or later)";
         await base.WriteAsync(read, stored);
         read.State = next;
     }

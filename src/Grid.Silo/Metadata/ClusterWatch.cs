@@ -174,7 +174,7 @@ internal sealed partial class ClusterWatch(
         bool isUnnamed = state.Founding.Length == 0 && HasPrimaries();
 
         // Any rewrite withdraws a pending format level, and restores a level that the store has lost.
-        bool isLevelLost = state.FormatLevel < FormatLevels.Current;
+        bool isLevelLost = state.FormatLevel < Math.Max(known.FormatLevel, FormatLevels.Required);
         if (!isLost && !isUnsigned && !isUnnamed && !isLevelLost && !IsAbandoned(found))
             return null;
         ClusterState next = new()
@@ -184,6 +184,7 @@ internal sealed partial class ClusterWatch(
             ServiceId = state.ServiceId,
             ClusterId = state.ClusterId,
             LostUnixMs = isLost ? NextLoss(state) : state.LostUnixMs,
+            FormatLevel = known.FormatLevel,
             Founding = isUnnamed ? ClusterIdentity() : state.Founding,
         };
         if (isUnsigned)
@@ -204,9 +205,9 @@ internal sealed partial class ClusterWatch(
         return Time.GetElapsedTime(_pending.Since).TotalMilliseconds >= AbandonedMs;
     }
 
-    private void SaveLevel()
+    private void SaveLevel(int level)
     {
-        if (bootstrap.Format.Save() is { } failure)
+        if (bootstrap.Format.Save(level) is { } failure)
             _failureReports.Failed(Leveling, EventSeverity.Warning, null, $"the silo cannot save the format level to disk: {failure}");
         else
             _failureReports.Works(Leveling, null, "the silo saved the format level to disk");
@@ -214,7 +215,7 @@ internal sealed partial class ClusterWatch(
 
     private void Keep(ClusterState state)
     {
-        SaveLevel();
+        SaveLevel(state.FormatLevel);
         try
         {
             bootstrap.Mark.Keep(state);
@@ -251,6 +252,7 @@ internal sealed partial class ClusterWatch(
             Bootstrapped = true,
             LostUnixMs = NextLoss(known),
             Founding = known.Founding,
+            FormatLevel = known.FormatLevel,
         });
         return new Correction<ClusterState>(next, IsChange: false, () =>
         {

@@ -10,7 +10,7 @@ internal sealed class SiloFormat
 {
     private readonly Lock _lock = new();
     private readonly string? _file;
-    private bool _isSaved;
+    private int _saved;
 
     /// <param name="copiesFolder">The folder of the silo's copies, or null if it has no data directory.</param>
     /// <exception cref="OrleansConfigurationException">The folder cannot be read or has a level that this version does not support.</exception>
@@ -22,10 +22,13 @@ internal sealed class SiloFormat
 
         // The next save replaces a corrupt file.
         int saved = FormatFence.Decode(Read(_file)) ?? FormatLevels.Initial;
-        _isSaved = saved == FormatLevels.Current;
+        _saved = saved;
         if (WhyUnsupported(saved, $"The data in {copiesFolder}") is { } reason)
             throw new OrleansConfigurationException(reason);
     }
+
+    /// <summary>The level on the disk, or 0 if there is none.</summary>
+    public int Saved => Volatile.Read(ref _saved);
 
     /// <summary>Returns an error if this version does not support a level, and otherwise null.</summary>
     public static string? WhyUnsupported(int level, string subject) => level <= FormatLevels.Current
@@ -33,17 +36,19 @@ internal sealed class SiloFormat
         : $"{subject} has format level {level}, but this silo supports levels up to {FormatLevels.Current}. Upgrade this silo. " +
             "Nothing was changed.";
 
-    /// <summary>Saves the level once. A silo whose disk is failing continues in memory.</summary>
+    /// <summary>Saves the cluster's level, unless it is saved already. A silo whose disk is failing continues in memory.</summary>
     /// <returns>The reason why the level could not be saved, or null. Call this again to retry.</returns>
-    public string? Save()
+    public string? Save(int level)
     {
+        level = Math.Max(level, FormatLevels.Required);
         lock (_lock)
         {
             try
             {
-                if (_file is not null && !_isSaved)
-                    AtomicFile.Write(_file, FormatFence.Encode(FormatLevels.Current));
-                _isSaved = true;
+                if (_file is null || level <= _saved)
+                    return null;
+                AtomicFile.Write(_file, FormatFence.Encode(level));
+                _saved = level;
                 return null;
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -35,7 +35,7 @@ internal sealed class BackupGrain(
     {
         ArgumentNullException.ThrowIfNull(request);
         NoteUse();
-        if (request.SupportedFormatLevel < FormatLevels.Current)
+        if (request.SupportedFormatLevel < FormatLevels.Required)
             throw new NotSupportedException("This grid tool is too old to back up the cluster's data. Upgrade it.");
         if (_backup is not null)
             throw new InvalidOperationException($"The backup of shard {Shard} has already started.");

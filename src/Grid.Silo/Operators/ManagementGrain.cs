@@ -30,12 +30,12 @@ internal sealed class ManagementGrain(GridSettings settings, CallGate gate, Clus
         GridOptions options = settings.Current;
         ClusterInfo info = new(options.ShardCount, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, Version)
         {
-            FormatLevel = format.IsRaised ? FormatLevels.Current : 0,
+            FormatLevel = format.IsRaised ? FormatLevels.Required : 0,
         };
         return new(info.With(options.Routing));
     }
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => level is > FormatLevels.Initial and <= FormatLevels.Current
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => level is > FormatLevels.Initial and <= FormatLevels.Required
         ? format.TryRaiseAsync()
         : Task.FromResult<FormatLevelRefusal?>(new($"silos of version {Version} cannot raise it to {level}", IsTransient: false));
 }

@@ -76,7 +76,7 @@ internal sealed partial class OperatorGrain(
             Replicas = settings.Current.Replicas,
             Rebalance = answers.Select(answer => answer.Copies?.Rebalance).FirstOrDefault(rebalance => rebalance is not null),
             Records = kept,
-            FormatLevel = bootstrap.Known?.FormatLevel ?? FormatLevels.Current,
+            FormatLevel = bootstrap.Known?.FormatLevel ?? FormatLevels.Required,
             Limited = LimitCensus.Merge(answers.SelectMany(static answer => answer.Copies?.Limited ?? [])),
             BackingStores = BackingStoreReport.Merge(answers),
             ResourceWarnings = Array.FindAll(StatusReport.ResourceWarnings(answers), static warning => !warning.IsNote),

@@ -124,7 +124,7 @@ internal sealed partial class ShardGrain(
             return AttachAnswer.NotPrimary;
 
         // An older silo is active for a moment before it reads the format level and stops.
-        if (call.SupportedFormatLevel < FormatLevels.Current)
+        if (call.SupportedFormatLevel < settings.PrimaryOptions.FormatLevel)
             return AttachAnswer.Later;
         AttachAnswer answer = AttachAnswer.NotPrimary;
         await _host!.RunAsync(

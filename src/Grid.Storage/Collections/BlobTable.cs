@@ -110,6 +110,9 @@ internal sealed class BlobTable(PagePool pool, NodeSlots slots)
         return number;
     }
 
+    /// <summary>Stores a copy of a blob, and returns its number. The caller must then put it in a cell.</summary>
+    public int Duplicate(int number) => number < 0 ? Members.Add(Members[number]) : Add(this[number]);
+
     public void Retain(int number)
     {
         if (number > 0)
@@ -122,17 +125,19 @@ internal sealed class BlobTable(PagePool pool, NodeSlots slots)
     public void Release(Node node, int index, int count)
     {
         for (int i = index; node.HasBlobs && i < index + count; i++)
-        {
-            int number = node.BlobAt(i);
-            if (number < 0)
-                Members.Release(number);
-            if (number <= 0 || --CollectionsMarshal.AsSpan(_blobs)[number].References > 0)
-                continue;
-            Bytes -= BytesOf(number);
-            pool.Memory.Drop(BytesOf(number));
-            _blobs[number] = default;
-            _free.Push(number);
-        }
+            Release(node.BlobAt(i));
+    }
+
+    public void Release(int number)
+    {
+        if (number < 0)
+            Members.Release(number);
+        if (number <= 0 || --CollectionsMarshal.AsSpan(_blobs)[number].References > 0)
+            return;
+        Bytes -= BytesOf(number);
+        pool.Memory.Drop(BytesOf(number));
+        _blobs[number] = default;
+        _free.Push(number);
     }
 
     /// <summary>Frees the table if it has no blobs.</summary>

@@ -110,6 +110,18 @@ internal sealed unsafe class NodeHeap
         return node;
     }
 
+    /// <summary>Creates a node with the capacity, the children and the blobs of another one.</summary>
+    public Node Duplicate(Node node)
+    {
+        Node copy = Allocate(NodeSlots.CapacityOf(node));
+        int id = copy.Id;
+        Unsafe.CopyBlockUnaligned(copy.Start, node.Start, (uint)node.Length);
+        copy.Header.Id = id;
+        copy.Header.Version = _version;
+        RetainBlobs(copy);
+        return copy;
+    }
+
     /// <summary>Changes the capacity of a writable node. It keeps its ID.</summary>
     public Node Resize(Node node, int length) => _slots.Resize(node, length);
 
@@ -146,6 +158,16 @@ internal sealed unsafe class NodeHeap
     {
         if (_slots[tree.Root].Header.Version != DraftVersion)
             _garbage.Push(tree.Root);
+    }
+
+    /// <summary>Frees a subtree that nothing refers to at once. It allocates no node.</summary>
+    /// <param name="node">Its root.</param>
+    /// <param name="children">The number of leading children that belong to it.</param>
+    public void FreeSubtree(Node node, int children)
+    {
+        for (int i = 0; !node.IsLeaf && i < children; i++)
+            FreeSubtree(_slots[node.ChildAt(i)], _slots[node.ChildAt(i)].Count);
+        Free(node);
     }
 
     /// <summary>Frees or moves up to <paramref name="maxNodes"/> nodes. It invalidates every <see cref="TreeReader"/>.</summary>
@@ -202,12 +224,7 @@ internal sealed unsafe class NodeHeap
 
     private Node Copy(Node node)
     {
-        Node copy = Allocate(NodeSlots.CapacityOf(node));
-        int id = copy.Id;
-        Unsafe.CopyBlockUnaligned(copy.Start, node.Start, (uint)node.Length);
-        copy.Header.Id = id;
-        copy.Header.Version = _version;
-        RetainBlobs(copy);
+        Node copy = Duplicate(node);
         Release(node);
         return copy;
     }

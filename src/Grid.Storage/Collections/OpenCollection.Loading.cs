@@ -11,7 +11,7 @@ internal sealed partial class OpenCollection
     /// <summary>Fewer appends are applied as fast one by one.</summary>
     private const int MinLoadedAppends = 8;
 
-    /// <summary>Limits the memory that one step needs at once. Further appends are applied one by one.</summary>
+    /// <summary>Limits the memory that one step needs at once. Further appends are left to the next step.</summary>
     private const int MaxLoadedAppendBytes = 64 << 10;
 
     /// <summary>Fills a new collection with the first piece of a snapshot.</summary>
@@ -29,18 +29,27 @@ internal sealed partial class OpenCollection
         _encodedItems?.Clear();
     }
 
-    /// <summary>Returns the number of leading edits that append to an empty collection, as far as they fit in the buffer.</summary>
-    private static int CountAppends(SpanReader edits)
+    /// <summary>Reads the leading edits if they are many appends, as far as they fit in one step.</summary>
+    /// <param name="edits">The edits, of which this method reads the appends.</param>
+    /// <param name="count">Their number.</param>
+    /// <returns>Their items, which the caller must release, or null if there are too few.</returns>
+    public PooledBuffer? ReadAppends(ref SpanReader edits, out int count)
     {
-        int count = 0;
-        for (int start = edits.Position; edits.Remaining > 0; count++)
+        count = 0;
+        SpanReader ahead = edits;
+        for (long end = Count; ahead.Remaining > 0; count++)
         {
-            ItemEdit edit = ItemEdit.Read(ref edits);
-            if (edit.Kind != ItemEditKind.Insert || edit.Rank != count || edits.Position - start > MaxLoadedAppendBytes)
+            ItemEdit edit = ItemEdit.Read(ref ahead);
+            if (edit.Kind != ItemEditKind.Insert || edit.Rank != end + count || ahead.Position - edits.Position > MaxLoadedAppendBytes)
                 break;
         }
 
-        return count;
+        if (count < MinLoadedAppends)
+            return null;
+        PooledBuffer items = PooledBuffer.Rent(Math.Min(edits.Remaining, MaxLoadedAppendBytes));
+        for (int i = 0; i < count; i++)
+            ItemEdit.Read(ref edits).Item.Write(items);
+        return items;
     }
 
     /// <summary>Applies the leading edits to an empty collection if they are many appends, and returns their number or 0.</summary>
@@ -51,15 +60,11 @@ internal sealed partial class OpenCollection
     [MethodImpl(MethodImplOptions.NoInlining)]
     private int TryLoadAppends(ref SpanReader edits)
     {
-        int count = CountAppends(edits);
-        if (count < MinLoadedAppends)
-            return 0;
         SpanReader rest = edits;
-        PooledBuffer items = PooledBuffer.Rent(Math.Min(edits.Remaining, MaxLoadedAppendBytes));
+        if (ReadAppends(ref rest, out int count) is not { } items)
+            return 0;
         try
         {
-            for (int i = 0; i < count; i++)
-                ItemEdit.Read(ref rest).Item.Write(items);
             Load(items.Span, mayFit: count <= StoredCollection.MaxRows);
         }
         catch (OutOfMemoryException)

@@ -97,12 +97,18 @@ internal sealed unsafe class SharedMembers(NodeSlots slots)
     /// <summary>Stores an item's member, and returns its number. The caller must then put it in a cell.</summary>
     public int Add(Item item)
     {
-        ReadOnlySpan<byte> member = MemberOf(item);
+        int number = Add(MemberOf(item));
+        _awaitsMemberItem = IsMemberItem(item) ? 0 : number;
+        return number;
+    }
+
+    /// <summary>Stores a member, and returns its number. The caller must then put it in a cell.</summary>
+    public int Add(ReadOnlySpan<byte> member)
+    {
         Node slot = slots.AllocateFixed(HeaderBytes + member.Length);
         slot.Header.Length = (ushort)(HeaderBytes + member.Length);
         ReferencesOf(slot) = 0;
         member.CopyTo(new Span<byte>(slot.Start + HeaderBytes, member.Length));
-        _awaitsMemberItem = IsMemberItem(item) ? 0 : -slot.Id;
         return -slot.Id;
     }
 

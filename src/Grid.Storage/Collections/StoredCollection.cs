@@ -74,6 +74,9 @@ internal readonly ref struct StoredCollection(ReadOnlySpan<byte> value)
     /// <summary>The rows of a packed sorted set in score order.</summary>
     public ReadOnlySpan<byte> ScoreOrder => _value[(HeaderBytes + Keys.Bytes + Values.Bytes)..];
 
+    /// <summary>Replaces the handle in the value of a large collection.</summary>
+    public static void WriteTree(Span<byte> stored, in Tree tree) => MemoryMarshal.Write(stored[HeaderBytes..], in tree);
+
     /// <summary>Serializes the items of a packed collection, as snapshots and digests need them.</summary>
     public void WriteItems(PooledBuffer items)
     {

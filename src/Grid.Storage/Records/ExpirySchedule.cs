@@ -1,6 +1,6 @@
 namespace Grid.Storage.Records;
 
-/// <summary>Orders a store's keyspaces by their earliest expiry, so that the walk for expired entries visits only those that are due.</summary>
+/// <summary>Orders a store's keyspaces by their earliest expiry, so that the expiry walk visits only those that are due.</summary>
 /// <remarks>A binary min-heap of all keyspaces. Only adding a keyspace allocates, so a mutation cannot fail here.</remarks>
 internal sealed class ExpirySchedule
 {

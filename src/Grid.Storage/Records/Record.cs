@@ -5,7 +5,8 @@ namespace Grid.Storage.Records;
 
 /// <summary>
 /// A record in memory, little-endian. In a slot: version (8 bytes), meta (4), optional expiry (8), key, value. In a dedicated array:
-/// version (8), meta (4), key length (4), expiry (8), value length (4), key, value.
+/// version (8), meta (4), key length (4), expiry (8), value length (4), value, key. There, the key comes last so that a rename can
+/// replace it.
 /// </summary>
 /// <remarks>
 /// Meta bits: 0-13 key length, 14-27 value length (both 0 in a dedicated array), 28 live, 29 has expiry, 30 dedicated array, 31 collection.
@@ -26,6 +27,9 @@ internal readonly unsafe ref struct Record
 
     // Shifting the expiry flag by this amount gives the size of the expiry field: 8 or 0.
     private const int ExpiryToBytes = 29 - 3;
+
+    /// <summary>A dedicated array has this fraction of its value as room for a longer key.</summary>
+    private const int KeyRoomDivisor = 256;
 
     private readonly ref byte _start;
     private readonly uint _meta;
@@ -69,7 +73,7 @@ internal readonly unsafe ref struct Record
         get => HasExpiry ? Unsafe.ReadUnaligned<long>(ref Unsafe.Add(ref _start, IsLarge ? 16 : SmallHeaderBytes)) : 0;
     }
 
-    public int KeyOffset
+    public int HeaderLength
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         get => IsLarge ? LargeHeaderBytes : HasExpiry ? SmallHeaderBytes + ExpiryBytes : SmallHeaderBytes;
@@ -78,17 +82,17 @@ internal readonly unsafe ref struct Record
     public ReadOnlySpan<byte> Key
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        get => MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref _start, KeyOffset), KeyLength);
+        get => Slice(IsLarge ? LargeHeaderBytes + ValueLength : HeaderLength, KeyLength);
     }
 
     public ReadOnlySpan<byte> Value
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        get => MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref _start, KeyOffset + KeyLength), ValueLength);
+        get => Slice(IsLarge ? LargeHeaderBytes : HeaderLength + KeyLength, ValueLength);
     }
 
     /// <summary>The total length, including the header.</summary>
-    public int Length => KeyOffset + KeyLength + ValueLength;
+    public int Length => HeaderLength + KeyLength + ValueLength;
 
     /// <summary>Whether the record in the slot has this key.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -103,6 +107,11 @@ internal readonly unsafe ref struct Record
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int SmallLength(int keyLength, int valueLength, bool expiry) =>
         SmallHeaderBytes + (expiry ? ExpiryBytes : 0) + keyLength + valueLength;
+
+    /// <summary>Returns the length of a record's dedicated array.</summary>
+    /// <remarks>A rename copies the value only if the new key exceeds the room, so its cost is bounded by the length of that key.</remarks>
+    public static int LargeLength(int keyLength, int valueLength) =>
+        LargeHeaderBytes + keyLength + valueLength + Math.Min(valueLength / KeyRoomDivisor, StorageLimits.KeyBytesMax);
 
     /// <summary>
     /// Returns whether no slot suits a record. It reserves space for an expiry, so adding one never changes the result.
@@ -167,7 +176,7 @@ internal readonly unsafe ref struct Record
         uint meta = (source._meta & ~ExpiryFlag) | (expiry != 0 ? ExpiryFlag : 0);
         int offset = SmallHeaderBytes + (expiry != 0 ? ExpiryBytes : 0);
         // Move the body first. It might shift within its own slot, where the new header would overwrite it.
-        MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref source._start, source.KeyOffset), bodyLength)
+        MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref source._start, source.HeaderLength), bodyLength)
             .CopyTo(MemoryMarshal.CreateSpan(ref Unsafe.Add(ref target, offset), bodyLength));
         if (expiry != 0)
             Unsafe.WriteUnaligned(ref Unsafe.Add(ref target, SmallHeaderBytes), expiry);
@@ -178,19 +187,27 @@ internal readonly unsafe ref struct Record
     /// <summary>Writes a record into a dedicated array of sufficient length.</summary>
     public static void WriteLarge(byte[] array, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiry, ulong version, uint flags = 0)
     {
-        MemoryMarshal.Write(array.AsSpan(12), key.Length);
         MemoryMarshal.Write(array.AsSpan(24), value.Length);
         WriteLargeStamp(array, expiry, version, flags);
-        key.CopyTo(array.AsSpan(LargeHeaderBytes));
-        value.CopyTo(array.AsSpan(LargeHeaderBytes + key.Length));
+        value.CopyTo(array.AsSpan(LargeHeaderBytes));
+        WriteLargeKey(array, key);
+    }
+
+    /// <summary>Replaces the key of a record in a dedicated array of sufficient length.</summary>
+    public static void WriteLargeKey(byte[] array, ReadOnlySpan<byte> key)
+    {
+        MemoryMarshal.Write(array.AsSpan(12), key.Length);
+        key.CopyTo(array.AsSpan(LargeHeaderBytes + new Record(ref array[0]).ValueLength));
     }
 
     /// <summary>Sets the length, expiry and version of a string in a dedicated array, and returns its value for writing.</summary>
     public static Span<byte> ResizeLarge(byte[] array, int valueLength, long expiry, ulong version)
     {
+        ReadOnlySpan<byte> key = new Record(ref array[0]).Key;
         MemoryMarshal.Write(array.AsSpan(24), valueLength);
         WriteLargeStamp(array, expiry, version);
-        return array.AsSpan(LargeHeaderBytes + new Record(ref array[0]).KeyLength, valueLength);
+        WriteLargeKey(array, key);
+        return array.AsSpan(LargeHeaderBytes, valueLength);
     }
 
     /// <summary>Rewrites the version and expiry of a record in a dedicated array.</summary>
@@ -200,4 +217,8 @@ internal readonly unsafe ref struct Record
         MemoryMarshal.Write(array.AsSpan(MetaOffset), LiveFlag | LargeFlag | flags | (expiry != 0 ? ExpiryFlag : 0));
         MemoryMarshal.Write(array.AsSpan(16), expiry);
     }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private ReadOnlySpan<byte> Slice(int offset, int length) =>
+        MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref _start, offset), length);
 }

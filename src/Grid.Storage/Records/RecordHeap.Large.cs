@@ -32,6 +32,15 @@ internal sealed unsafe partial class RecordHeap
     public byte[] AllocateLarge(int length, out ulong address)
     {
         byte[] array = pool.Allocate(length);
+        address = AddLarge(array, isShared: false);
+        return array;
+    }
+
+    /// <summary>Takes ownership of an array, and returns its address.</summary>
+    /// <param name="array">The array.</param>
+    /// <param name="isShared">Whether a snapshot may read its value.</param>
+    public ulong AddLarge(byte[] array, bool isShared)
+    {
         int index = _freeLarge;
         if (index >= 0)
         {
@@ -49,12 +58,14 @@ internal sealed unsafe partial class RecordHeap
             index = _largeCount++;
         }
 
-        _large[index] = new LargeSlot { Array = array, Expiry = long.MaxValue };
-        LargeBytes += length + ArrayHeaderBytes;
-        pool.Memory.Take(length + ArrayHeaderBytes);
-        address = LargeBit | (uint)index;
-        return array;
+        _large[index] = new LargeSlot { Array = array, Expiry = long.MaxValue, IsShared = isShared };
+        LargeBytes += array.Length + ArrayHeaderBytes;
+        pool.Memory.Take(array.Length + ArrayHeaderBytes);
+        return LargeBit | (uint)index;
     }
+
+    /// <summary>Returns whether <see cref="ShareLarge"/> has made the value of an array immutable.</summary>
+    public bool IsShared(ulong address) => _large[(int)(address & (LargeBit - 1))].IsShared;
 
     /// <summary>
     /// Returns whether a record of <paramref name="length"/> bytes can overwrite the array: it fits, wastes at most an eighth, and no
@@ -67,7 +78,7 @@ internal sealed unsafe partial class RecordHeap
         return !slot.IsShared && length <= capacity && length >= capacity - (capacity / 8);
     }
 
-    /// <summary>Shares the array with a snapshot, which makes its key and value immutable.</summary>
+    /// <summary>Shares the array with a snapshot, which makes its value immutable.</summary>
     public byte[] ShareLarge(ulong address)
     {
         ref LargeSlot slot = ref _large[(int)(address & (LargeBit - 1))];

@@ -23,9 +23,10 @@ internal readonly struct RecordShape
         {
             if (bytes.Length < Record.LargeHeaderBytes)
                 return;
-            KeyOffset = Record.LargeHeaderBytes;
+            ValueOffset = Record.LargeHeaderBytes;
             KeyLength = MemoryMarshal.Read<int>(bytes[12..]);
             ValueLength = MemoryMarshal.Read<int>(bytes[24..]);
+            KeyOffset = unchecked(ValueOffset + ValueLength);
             Expiry = expiry ? MemoryMarshal.Read<long>(bytes[16..]) : 0;
             return;
         }
@@ -41,6 +42,7 @@ internal readonly struct RecordShape
 
         KeyLength = (int)(meta & Record.LengthMask);
         ValueLength = (int)((meta >> Record.LengthBits) & Record.LengthMask);
+        ValueOffset = KeyOffset + KeyLength;
     }
 
     public ulong Version { get; }
@@ -53,8 +55,11 @@ internal readonly struct RecordShape
 
     public int KeyLength { get; }
 
+    public int ValueOffset { get; }
+
     public int ValueLength { get; }
 
     /// <summary>Returns whether the record fits in <paramref name="bytes"/> bytes.</summary>
-    public bool Fits(int bytes) => KeyLength >= 0 && ValueLength >= 0 && (long)KeyOffset + KeyLength + ValueLength <= bytes;
+    public bool Fits(int bytes) =>
+        (KeyOffset | KeyLength | ValueLength) >= 0 && KeyLength <= bytes - KeyOffset && ValueLength <= bytes - ValueOffset;
 }

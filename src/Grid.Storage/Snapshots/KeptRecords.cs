@@ -6,8 +6,8 @@ namespace Grid.Storage.Snapshots;
 
 /// <summary>Stores one snapshot's copies of overwritten records. They are appended to dedicated pages and freed together.</summary>
 /// <remarks>
-/// A node holds the address of the next node in its bucket (8 bytes), the hash (8) and the record. For a large record, only the header is
-/// copied and the array is shared. Its key length field then holds the array's index in a list.
+/// A node holds the address of the next node in its bucket (8 bytes), the hash (8) and the record. For a large record, only the header and
+/// the key are copied, and the value is shared. Its key length field then holds the index of the array and the key in a list.
 /// </remarks>
 internal sealed unsafe class KeptRecords(PagePool pool)
 {
@@ -15,7 +15,7 @@ internal sealed unsafe class KeptRecords(PagePool pool)
     private const int SmallPages = 4;
 
     private readonly List<ulong> _pages = [];
-    private readonly List<byte[]> _arrays = [];
+    private readonly List<(byte[] Array, byte[] Key)> _arrays = [];
     private byte* _free;
     private int _left;
     private long _arrayBytes;
@@ -40,7 +40,7 @@ internal sealed unsafe class KeptRecords(PagePool pool)
         {
             byte[] array = heap.ShareLarge(address);
             Unsafe.WriteUnaligned(node + NodeHeaderBytes + Record.SmallHeaderBytes, _arrays.Count);
-            _arrays.Add(array);
+            _arrays.Add((array, record.Key.ToArray()));
             Bytes += array.Length + RecordHeap.ArrayHeaderBytes;
             _arrayBytes += array.Length + RecordHeap.ArrayHeaderBytes;
             pool.Memory.Take(array.Length + RecordHeap.ArrayHeaderBytes);
@@ -54,16 +54,14 @@ internal sealed unsafe class KeptRecords(PagePool pool)
 
     public static ulong Hash(nint node) => *(ulong*)(node + sizeof(nint));
 
-    /// <summary>Returns a copied record, whose expiry and version must be taken from the output parameters.</summary>
-    public Record Open(nint node, out long expiry, out ulong version)
+    /// <summary>Returns a copied record, whose key, expiry and version must be taken from the output parameters.</summary>
+    public Record Open(nint node, out ReadOnlySpan<byte> key, out long expiry, out ulong version)
     {
-        // The version and expiry come from the copied header. The key and value might come from the shared array.
         var stamp = new Record(ref *((byte*)node + NodeHeaderBytes));
-        ref byte body = ref *((byte*)node + NodeHeaderBytes);
-        if (stamp.IsLarge)
-            body = ref MemoryMarshal.GetArrayDataReference(_arrays[stamp.KeyLength]);
-        (expiry, version) = (stamp.Expiry, stamp.Version);
-        return new Record(ref body);
+        expiry = stamp.Expiry;
+        version = stamp.Version;
+        key = stamp.IsLarge ? _arrays[stamp.KeyLength].Key : stamp.Key;
+        return stamp.IsLarge ? new Record(ref MemoryMarshal.GetArrayDataReference(_arrays[stamp.KeyLength].Array)) : stamp;
     }
 
     /// <summary>Releases all pages and arrays.</summary>

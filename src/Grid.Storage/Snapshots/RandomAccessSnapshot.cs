@@ -137,8 +137,8 @@ internal sealed class SnapshotKeyspace(ShardSnapshot snapshot, SnapshotPart part
     /// <returns>The preserved record's key.</returns>
     private ReadOnlySpan<byte> OpenKept(nint node, out EntryView entry)
     {
-        Record record = snapshot.Kept.Open(node, out long expiry, out ulong version);
+        Record record = snapshot.Kept.Open(node, out ReadOnlySpan<byte> key, out long expiry, out ulong version);
         entry = new EntryView(record, expiry, version);
-        return record.Key;
+        return key;
     }
 }

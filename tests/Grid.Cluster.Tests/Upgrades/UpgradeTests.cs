@@ -29,7 +29,7 @@ public sealed class UpgradeTests
         await clients.StopAsync();
         await cluster.ExpectEqualCopiesAsync(GridBinary.Path);
         ClusterStatus status = await cluster.UntilHealthyAsync();
-        Assert.Equal(FormatLevels.Current, status.FormatLevel);
+        Assert.Equal(FormatLevels.Required, status.FormatLevel);
     }
 
     [Fact]

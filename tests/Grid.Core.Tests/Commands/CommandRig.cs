@@ -136,6 +136,8 @@ internal sealed class CommandRig : IShardRules, IDisposable
 
     bool IShardRules.NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) => LogsWholeValues;
 
+    bool IShardRules.CanLogReferences => !LogsWholeValues;
+
     ShardRange IShardRules.ShardsOf(string keyspace) => Shards;
 
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => 0;

@@ -31,7 +31,7 @@ public sealed class PrimaryLargeValueTests
     [Fact]
     public void A_result_that_exceeds_one_mutation_is_staged_and_appears_at_one_offset()
     {
-        PrimaryRig rig = new(Alone);
+        PrimaryRig rig = new(Alone with { FormatLevel = FormatLevels.Required });
         for (int i = 0; i < 3; i++)
             rig.Do(Write(["RPUSH", "list", .. Enumerable.Repeat(new string((char)('a' + i), 100_000), 230)]));
         ChangeWatcher watcher = new();
@@ -77,6 +77,43 @@ public sealed class PrimaryLargeValueTests
         (bool Missed, string Values) Suffixes(ChangeWatcher watcher) => watcher.Ask(rig) is { } answer
             ? (answer.Missed, string.Join(' ', answer.Changes.Select(change => change.Value[text.Length..])))
             : default;
+    }
+
+    [Theory]
+    [InlineData(FormatLevels.References, false, true)]
+    [InlineData(FormatLevels.References, true, false)]
+    [InlineData(FormatLevels.Required, false, false)]
+    public void The_log_refers_to_stored_values_only_if_its_readers_can_follow(int level, bool isExported, bool refers)
+    {
+        PrimaryRig rig = new(Alone with { FormatLevel = level });
+        rig.Copy.IsExported = isExported;
+        rig.Do(Op.Set("text", new string('x', 20_000)));
+        rig.Do(Write(["RPUSH", "list", .. Enumerable.Repeat("ten-bytes!", 2000)]));
+        foreach (string command in (string[])["RENAME text moved", "COPY list copy"])
+        {
+            long offset = rig.Copy.Log.EndOffset + 1;
+            rig.Do(Write(command.Split(' ')));
+            Assert.Equal(refers, rig.Copy.Log.BytesFrom(offset) is > 0 and < 200);
+        }
+
+        AssertLogReproducesStore(rig);
+    }
+
+    [Fact]
+    public void A_watcher_gets_the_value_of_a_renamed_string_and_no_change_of_a_copied_collection()
+    {
+        (PrimaryRig rig, string text) = (new(Alone), new('x', 20_000));
+        rig.Do(Write(["RPUSH", "list", .. Enumerable.Repeat("element", 2000)]));
+        ulong start = rig.Do(Op.Set("a", text)).Done.Only.Version;
+        rig.Do(Write("RENAME", "a", "b"), Write("COPY", "list", "copy"));
+        ChangeWatcher watcher = new() { Next = start, Lineage = rig.Core.Record.Mark };
+        Assert.Equal(["Delete a 0", "Set b 20000", "Expire copy 0"], Ask());
+
+        // The primary now knows the watcher, and logs the value, which the store no longer has under the first key.
+        rig.Do(Write("RENAME", "b", "c"), Write("RENAME", "c", "d"));
+        Assert.Equal(["Delete b 0", "Delete c 0", "Set c 20000", "Set d 20000"], Ask().Order());
+
+        IEnumerable<string> Ask() => watcher.Ask(rig)!.Changes.Select(static c => $"{c.Kind} {c.Key} {c.Value?.Length ?? 0}");
     }
 
     [Fact]

@@ -31,7 +31,9 @@ public sealed class LayoutTests
     {
         byte[] array = new byte[Record.LargeHeaderBytes + 8];
         Record.WriteLarge(array, "key"u8, "value"u8, 5, 1);
-        Assert.Equal("0100000000000000" + "00000070" + "03000000" + "0500000000000000" + "05000000" + "6B6579" + "76616C7565", Convert.ToHexString(array));
+        Assert.Equal(
+            "0100000000000000" + "00000070" + "03000000" + "0500000000000000" + "05000000" + "76616C7565" + "6B6579",
+            Convert.ToHexString(array));
     }
 
     [Fact]

@@ -53,7 +53,7 @@ public sealed class ClusterFormatTests : IDisposable
         await format.RaiseAsync();
 
         Assert.True(format.IsRaised);
-        Assert.Equal((FormatLevels.Current, 64, "f", "done"), (Stored.FormatLevel, Stored.ShardCount, Stored.Founding, Stored.InitialRestore));
+        Assert.Equal((FormatLevels.Required, 64, "f", "done"), (Stored.FormatLevel, Stored.ShardCount, Stored.Founding, Stored.InitialRestore));
         Assert.Equal("c (format level 4: this silo is too old; upgrade it to Grid 0.4.0 or later)", Stored.ClusterId);
         byte[] fence = await File.ReadAllBytesAsync(Fence, Token);
         Assert.Contains("format version 4", Assert.Throws<JournalFormatException>(() => SegmentHeader.Read(fence, out _)).Message);
@@ -71,7 +71,7 @@ public sealed class ClusterFormatTests : IDisposable
 
         await StartAsync();
 
-        Assert.Equal(FormatLevels.Current, FormatFence.Decode(await File.ReadAllBytesAsync(Fence, Token)));
+        Assert.Equal(FormatLevels.Required, FormatFence.Decode(await File.ReadAllBytesAsync(Fence, Token)));
     }
 
     [Fact]
@@ -96,7 +96,7 @@ public sealed class ClusterFormatTests : IDisposable
         _storage.Writes = null;
 
         Assert.Null(await format.TryRaiseAsync());
-        Assert.Equal(FormatLevels.Current, Stored.FormatLevel);
+        Assert.Equal(FormatLevels.Required, Stored.FormatLevel);
     }
 
     [Fact]
@@ -115,15 +115,15 @@ public sealed class ClusterFormatTests : IDisposable
     {
         ServiceProvider silo = await StartAsync();
         await FormatOf(silo).RaiseAsync();
-        Stored.PendingFormatLevel = 5;
+        Stored.PendingFormatLevel = 6;
         ClusterWatch watch = ActivatorUtilities.CreateInstance<ClusterWatch>(silo);
         await watch.InspectAsync(Token);
-        Assert.Equal(5, Stored.PendingFormatLevel);
+        Assert.Equal(6, Stored.PendingFormatLevel);
 
         _time.Advance(TimeSpan.FromSeconds(10));
         await watch.InspectAsync(Token);
 
-        Assert.Equal((FormatLevels.Current, 0), (Stored.FormatLevel, Stored.PendingFormatLevel));
+        Assert.Equal((FormatLevels.Required, 0), (Stored.FormatLevel, Stored.PendingFormatLevel));
     }
 
     [Theory]
@@ -137,18 +137,35 @@ public sealed class ClusterFormatTests : IDisposable
 
         await ActivatorUtilities.CreateInstance<ClusterWatch>(silo).InspectAsync(Token);
 
-        Assert.Equal(FormatLevels.Current, Stored.FormatLevel);
+        Assert.Equal(FormatLevels.Required, Stored.FormatLevel);
         Assert.StartsWith("c (format level 4", Stored.ClusterId, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(FormatLevels.Required)]
+    [InlineData(FormatLevels.Current)]
+    public async Task Primaries_and_the_data_directory_get_the_level_of_the_cluster_and_a_lost_state_keeps_it(int level)
+    {
+        Stored.FormatLevel = level;
+        ServiceProvider silo = await StartAsync();
+        await FormatOf(silo).RaiseAsync();
+        _storage.Value = null;
+
+        await ActivatorUtilities.CreateInstance<ClusterWatch>(silo).InspectAsync(Token);
+
+        Assert.Equal(level, Stored.FormatLevel);
+        Assert.Equal(level, silo.GetRequiredService<GridSettings>().PrimaryOptions.FormatLevel);
+        Assert.Equal(level, FormatFence.Decode(await File.ReadAllBytesAsync(Fence, Token)));
     }
 
     [Fact]
     public async Task A_higher_level_refuses_this_version()
     {
-        Stored.FormatLevel = 5;
-        Assert.Contains("has format level 5", (await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync())).Message);
+        Stored.FormatLevel = 6;
+        Assert.Contains("has format level 6", (await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync())).Message);
         Directory.CreateDirectory(Path.GetDirectoryName(Fence)!);
-        await File.WriteAllBytesAsync(Fence, FormatFence.Encode(5), Token);
-        Assert.Contains("has format level 5", Assert.Throws<OrleansConfigurationException>(() => new SiloFormat(Path.GetDirectoryName(Fence))).Message);
+        await File.WriteAllBytesAsync(Fence, FormatFence.Encode(6), Token);
+        Assert.Contains("has format level 6", Assert.Throws<OrleansConfigurationException>(() => new SiloFormat(Path.GetDirectoryName(Fence))).Message);
     }
 
     private static ClusterFormat FormatOf(ServiceProvider silo) => silo.GetRequiredService<ClusterFormat>();

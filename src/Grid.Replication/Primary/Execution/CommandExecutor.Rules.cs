@@ -32,5 +32,7 @@ internal sealed partial class CommandExecutor
     bool IShardRules.NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) =>
         term.ValueWatches.Covers(keyspace, key, _now) || term.Stores?.Find(keyspace) is not null;
 
+    bool IShardRules.CanLogReferences => term.Options.FormatLevel >= FormatLevels.References && !term.Copy.IsExported;
+
     bool IShardRules.NeedsFetch(Entry entry) => stores.NeedsFetch(entry, _now);
 }

@@ -186,7 +186,7 @@ internal sealed class ModelSource(int shards, PagePool pages, Random random) : I
                     entry.SetExpiry(random.Next(3));
                     break;
                 case 2 or 3 when entry.Type == EntryType.List && mayMove:
-                    other.TakeCollection(entry);
+                    other.Take(entry);
                     break;
                 case > 1 when entry.Type == EntryType.String:
                     entry.WriteString(random.Next(200), RandomBytes(10), entry.IsUnchangedString);

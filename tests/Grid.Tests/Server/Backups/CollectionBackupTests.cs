@@ -74,6 +74,39 @@ public sealed class CollectionBackupTests
             Assert.Equal(lines, await BackupTesting.RestoreAsync(folder, number));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Incremental_backups_follow_renamed_strings_and_copied_collections(int seed)
+    {
+        SimFolder folder = new(new SimRandom((ulong)seed));
+        using MemoryCluster cluster = new(shards: 1);
+        ReferenceCommands commands = new(seed);
+        for (int i = 0; i < 60; i++)
+            cluster.Set(0, $"ballast{i}", new Random(i).GetHexString(50_000));
+        string[] elements = [.. Enumerable.Range(0, 20_000).Select(static i => $"element{i}")];
+        cluster.Run(0, ["RPUSH", "list", .. elements]);
+        cluster.Set(0, "text", new string('x', 20_000));
+        Dictionary<int, string[]> expected = [];
+        for (int round = 1; round <= 5; round++)
+        {
+            for (int i = round == 1 ? -20 : 0; i < 10; i++)
+                cluster.Run(0, commands.Next("all"));
+            BackupContent content = (await cluster.BackUpAsync(folder)).Starts[0].Content;
+            Assert.Equal(round == 1 ? BackupContent.Base : BackupContent.Mutations, content);
+            expected[round] = [.. cluster.Lines()];
+
+            // The checkpoint's values get several keys, with different changes.
+            cluster.Run(0, ["COPY", "list", $"copy{round}"]);
+            cluster.Run(0, ["LSET", "list", $"{round}", "changed"]);
+            cluster.Run(0, ["RENAME", round == 1 ? "text" : $"text{round - 1}", $"text{round}"]);
+            cluster.Run(0, ["APPEND", $"text{round}", "more"]);
+        }
+
+        foreach ((int number, string[] lines) in expected)
+            Assert.Equal(lines, await BackupTesting.RestoreAsync(folder, number));
+    }
+
     /// <summary>The folder has a snapshot with every type, and compound mutations with every kind of change and edit.</summary>
     [Fact]
     public async Task The_golden_backup_with_collections_is_restored()

@@ -192,6 +192,8 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
 
     bool IShardRules.Owns(string keyspace, ReadOnlySpan<byte> key) => true;
 
+    bool IShardRules.CanLogReferences => true;
+
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => 0;
 
     private sealed class Reading(CopyBackup backup, BranchHistory? branches) : IBackupGrain, ICopyReaderGrain
