@@ -1,10 +1,12 @@
 using Grid.Core.Tests.Commands;
 using Grid.Core.Tests.Replication.Rigs;
+using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
 using Grid.Replication.Primary;
+using Grid.Replication.Regions;
 using Grid.Replication.Sessions;
 using Grid.Storage;
 using Xunit;
@@ -97,6 +99,32 @@ public sealed class PrimaryLargeValueTests
         }
 
         AssertLogReproducesStore(rig);
+    }
+
+    [Theory]
+    [InlineData("RENAME text moved", "RENAME moved text")]
+    [InlineData("COPY list first", "COPY list second")]
+    public void Another_cluster_syncs_again_only_for_a_reference_from_before_its_first_read(string before, string after)
+    {
+        PrimaryRig rig = new(Alone);
+        rig.Do(Write(["RPUSH", "list", .. Enumerable.Repeat("element", 2000)]));
+        ulong start = rig.Do(Op.Set("text", new string('x', 20_000))).Done.Only.Version;
+        ulong synced = rig.Do(Write(before.Split(' '))).Done.Only.Version;
+        Assert.True(Export(start).IsLost);
+
+        rig.Do(Write(after.Split(' ')));
+
+        Assert.InRange(Export(synced).Steps.Length, 14_000, int.MaxValue);
+
+        ChangeRun Export(ulong position)
+        {
+            PooledBuffer runs = PooledBuffer.Rent(256);
+            PrimaryState primary = new(rig.Core.Record.Mark, LogPosition.Of(start).Epoch, rig.Copy.Log.EndOffset, NowMs: 1);
+            new LogExporter(static _ => true).Read(rig.Copy, primary, new LogCursor(0, primary.Mark, position, []), runs);
+            byte[] bytes = runs.Span.ToArray();
+            runs.Release();
+            return ChangeRun.ReadAll(bytes).Single();
+        }
     }
 
     [Fact]

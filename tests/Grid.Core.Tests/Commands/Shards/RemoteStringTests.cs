@@ -58,7 +58,7 @@ public sealed class RemoteStringTests : IDisposable
         KeyFetches.Serve(participant, request, reply);
         participant.End();
         Assert.Equal("010764656661756C7402316140000000000000000000018002808002", Convert.ToHexString(request));
-        Assert.Equal("010501000000000000000000B880020082800281800202787900", Convert.ToHexString(reply.Span));
+        Assert.Equal("010501000000000000000000B881020082800281800202787900", Convert.ToHexString(reply.Span));
         reply.Release();
     }
 
