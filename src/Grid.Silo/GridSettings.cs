@@ -129,7 +129,9 @@ public sealed class GridSettings : INodeSettings, IClientSettings
             if (level <= _formatLevel)
                 return;
             _formatLevel = level;
-            Take(_current.With(_current.KeptKeyspaces, _clusterRouting));
+
+            // Only a new instance replaces the options of the primaries.
+            Take(_current.With(_current.KeptKeyspaces, _clusterRouting).Copy());
         }
     }
 

@@ -89,16 +89,17 @@ internal sealed unsafe partial class TreeEditor
     private static int ReadLeaf(in Tree tree, scoped ref SpanReader reader, scoped Span<Cell> cells)
     {
         int count = 0;
-        bool isUniform = tree.Coding == TreeCoding.None;
+        bool isUniform = true;
         for (int end = reader.Position + MaxLeafBytes - Node.EmptyBytes; reader.Remaining > 0 && count < cells.Length; count++)
         {
             SpanReader next = reader;
             Item item = Item.Read(ref next);
 
-            // Short items of one size need no tables in a leaf, so their two length bytes do not count.
+            // Short, uncoded items of one size need no tables in a leaf, so their two length bytes do not count.
             isUniform &= count == 0
                 ? (item.Key.Length | item.Value.Length) < 0x80
                 : item.Key.Length == cells[0].Key.Length && item.Value.Length == cells[0].Value.Length;
+            isUniform = isUniform && !ValueCoding.IsNeeded(tree.Coding, item.Value);
             if (next.Position - (isUniform ? 2 * (count + 1) : 0) > end || Cell.NeedsBlob(item) || tree.Shares(item))
                 break;
             cells[count] = new Cell(item.Key, item.Value);

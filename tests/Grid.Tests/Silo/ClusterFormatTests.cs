@@ -185,6 +185,7 @@ public sealed class ClusterFormatTests : IDisposable
             .AddSingleton<ClusterFormat>()
             .BuildServiceProvider();
         _silos.Add(services);
+        Assert.Equal(FormatLevels.Required, services.GetRequiredService<GridSettings>().PrimaryOptions.FormatLevel);
         await services.GetRequiredService<ClusterBootstrap>().CheckAsync();
         return services;
     }

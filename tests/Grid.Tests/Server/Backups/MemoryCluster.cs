@@ -32,7 +32,7 @@ internal delegate int MutationMaker(Span<byte> log);
 /// <summary>A few in-memory copies that the silo's backup code reads without Orleans.</summary>
 internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, IDisposable
 {
-    private const int MutationBytesMax = 100_000;
+    private const int MutationBytesMax = 1 << 20;
 
     private readonly CopyHost _host = new(new FakeSilo().Address, new PagePool());
     private readonly BackgroundThreads _threads = new();
