@@ -46,7 +46,7 @@ internal static class KeyedItems
     {
         if (items is null)
             return 0;
-        List<long> ranks = context.Transaction.Scratch.Ranks();
+        RankList ranks = context.Transaction.Scratch.Ranks();
         for (int i = 0; i < keys.Count; i++)
         {
             if (items.Find(keys[i], out long rank))
@@ -54,7 +54,7 @@ internal static class KeyedItems
         }
 
         long before = items.Count;
-        items.RemoveAll(ranks);
+        items.RemoveAll(ranks.Span);
         return (int)(before - items.Count);
     }
 

@@ -137,7 +137,7 @@ internal static class HashCommands
         RespWriter reply = context.Reply;
         (long count, bool withValues) = arguments.Count == 2 ? (1, false) : RandomRanks.ParseCount(arguments, "WITHVALUES"u8);
         Hash hash = Hash.Open(context, arguments[1]);
-        List<long> ranks = RandomRanks.Choose(context, hash.Count, count);
+        RankList ranks = RandomRanks.Choose(context, hash.Count, count);
         hash.ToRanks(ranks);
         if (arguments.Count > 2)
             reply.Array(withValues && !reply.IsResp3 ? 2 * ranks.Count : ranks.Count);

@@ -57,7 +57,7 @@ internal static class ListCommands
                 throw CommandException.Syntax();
         }
 
-        List<long> ranks = Search(context, Find(context, arguments), arguments[2], occurrence, count ?? 1, maxLength);
+        RankList ranks = Search(context, Find(context, arguments), arguments[2], occurrence, count ?? 1, maxLength);
         if (count is not null)
             context.Reply.Array(ranks.Count);
         else if (ranks.Count == 0)
@@ -78,10 +78,10 @@ internal static class ListCommands
     /// <param name="occurrence">The first match to return, from 1. If it is negative, the search starts at the end.</param>
     /// <param name="count">The maximum number of ranks, or 0 for all.</param>
     /// <param name="maxLength">The maximum number of elements to compare, or 0 for all.</param>
-    private static List<long> Search(
+    private static RankList Search(
         CommandContext context, Collection? list, ReadOnlySpan<byte> value, long occurrence, long count, long maxLength)
     {
-        List<long> ranks = context.Transaction.Scratch.Ranks();
+        RankList ranks = context.Transaction.Scratch.Ranks();
         long length = Math.Min(list?.Count ?? 0, maxLength == 0 ? long.MaxValue : maxLength), skipped = Math.Abs(occurrence) - 1;
         for (long i = 0; i < length && (count == 0 || ranks.Count < count); i++)
         {
@@ -119,8 +119,8 @@ internal static class ListCommands
     {
         long count = arguments.Negatable(2);
         Collection? list = Find(context, arguments);
-        List<long> ranks = Search(context, list, arguments[3], occurrence: count < 0 ? -1 : 1, Math.Abs(count), maxLength: 0);
-        list?.RemoveAll(ranks);
+        RankList ranks = Search(context, list, arguments[3], occurrence: count < 0 ? -1 : 1, Math.Abs(count), maxLength: 0);
+        list?.RemoveAll(ranks.Span);
         context.Reply.Integer(ranks.Count);
     }
 

@@ -61,7 +61,7 @@ internal static class SetCommands
 
         long count = arguments.Count == 3 ? arguments.Negatable(2) : throw CommandException.Syntax();
         Collection? set = Find(context, arguments);
-        List<long> ranks = RandomRanks.Choose(context, set?.Count ?? 0, count);
+        RankList ranks = RandomRanks.Choose(context, set?.Count ?? 0, count);
         context.Reply.Array(ranks.Count);
         foreach (long rank in ranks)
             context.Reply.Bulk(set![rank].Key);
@@ -83,11 +83,11 @@ internal static class SetCommands
         }
         else
         {
-            List<long> ranks = RandomRanks.Choose(context, set.Count, count.Value);
+            RankList ranks = RandomRanks.Choose(context, set.Count, count.Value);
             context.Reply.Set(ranks.Count);
             foreach (long rank in ranks)
                 context.Reply.Bulk(set[rank].Key);
-            set.RemoveAll(ranks);
+            set.RemoveAll(ranks.Span);
         }
     }
 

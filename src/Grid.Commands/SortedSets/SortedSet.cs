@@ -143,7 +143,7 @@ internal readonly struct SortedSet(Collection? items, CommandContext context) : 
     /// <summary>Removes some members, which can repeat, and returns how many there were.</summary>
     public long Remove(CommandArguments members)
     {
-        List<long> ranks = context.Transaction.Scratch.Ranks();
+        RankList ranks = context.Transaction.Scratch.Ranks();
         for (int i = 0; i < members.Count; i++)
         {
             if (!Find(members[i], out long rank))
@@ -153,7 +153,7 @@ internal readonly struct SortedSet(Collection? items, CommandContext context) : 
         }
 
         long before = Count;
-        items?.RemoveAll(ranks);
+        items?.RemoveAll(ranks.Span);
         return before - Count;
     }
 
@@ -167,8 +167,7 @@ internal readonly struct SortedSet(Collection? items, CommandContext context) : 
 
         // The range is contiguous in one order. Its members are scattered in the other.
         context.Transaction.Spend(range.Count * StepsPerSearch);
-        List<long> ranks = context.Transaction.Scratch.Ranks();
-        ranks.EnsureCapacity((int)Math.Min(2 * range.Count, Array.MaxLength));
+        RankList ranks = context.Transaction.Scratch.Ranks();
         for (long rank = range.First; rank < range.First + range.Count; rank++)
         {
             ScoredMember scored = At(range.Order, rank);
@@ -178,7 +177,7 @@ internal readonly struct SortedSet(Collection? items, CommandContext context) : 
             ranks.Add(StartOf(range.Order) + rank);
         }
 
-        items!.RemoveAll(ranks);
+        items!.RemoveAll(ranks.Span);
     }
 
     /// <summary>Appends one of a member's two items to a new set. Append all in member order, and then all in score order.</summary>

@@ -205,7 +205,7 @@ internal static class SortedSetCommands
     {
         (long count, bool withScores) = arguments.Count == 2 ? (1, false) : RandomRanks.ParseCount(arguments, "WITHSCORES"u8);
         SortedSet set = SortedSet.Open(context, arguments[1]);
-        List<long> ranks = RandomRanks.Choose(context, set.Count, count);
+        RankList ranks = RandomRanks.Choose(context, set.Count, count);
         if (arguments.Count > 2)
             ScoredMember.BeginArray(context.Reply, ranks.Count, withScores);
         else if (ranks.Count == 0)

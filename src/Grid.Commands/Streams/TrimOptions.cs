@@ -97,7 +97,7 @@ internal struct TrimOptions
         }
 
         long end = stream.Items.Count;
-        stream.Items.RemoveAll(distances.ConvertAll(distance => end - distance));
+        stream.Items.RemoveAll([.. distances.Select(distance => end - distance)]);
         return distances.Count;
     }
 

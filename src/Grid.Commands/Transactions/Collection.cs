@@ -181,12 +181,12 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         Count -= count;
     }
 
-    /// <summary>Removes the items at some ranks, which can repeat. It sorts the list.</summary>
-    public void RemoveAll(List<long> ranks)
+    /// <summary>Removes the items at some ranks, which can repeat. It sorts the ranks.</summary>
+    public void RemoveAll(Span<long> ranks)
     {
         // From the end, so that no removal shifts a later one, and with one edit for each run of neighbors.
         ranks.Sort();
-        for (int end = ranks.Count, start; end > 0; end = start)
+        for (int end = ranks.Length, start; end > 0; end = start)
         {
             start = end - 1;
             while (start > 0 && ranks[start - 1] >= ranks[start] - 1)

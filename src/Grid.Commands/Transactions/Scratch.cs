@@ -5,11 +5,11 @@ namespace Grid.Commands.Transactions;
 /// <summary>Working memory for command handlers. Each method invalidates its previous result, and so can a nested command.</summary>
 internal sealed class Scratch
 {
-    private const int MaxRetainedRanks = 2048;
+    private const int MaxRetainedElements = 2048;
 
     private readonly ReusableBuffer _bytes = new();
     private readonly ReusableBuffer _key = new();
-    private List<long> _ranks = [];
+    private readonly RankList _ranks = new();
     private List<(int, int)>? _argumentRanges;
     private List<int>? _commandStarts;
     private NewKeys? _newKeys;
@@ -33,7 +33,7 @@ internal sealed class Scratch
     public Span<byte> Key(int length) => _key.Buffer.GetSpan(length);
 
     /// <summary>Returns an empty list.</summary>
-    public List<long> Ranks()
+    public RankList Ranks()
     {
         _ranks.Clear();
         return _ranks;
@@ -55,11 +55,10 @@ internal sealed class Scratch
     {
         _bytes.Clear();
         _key.Clear();
-        if (_ranks.Capacity > MaxRetainedRanks)
-            _ranks = [];
-        if (_argumentRanges?.Capacity > MaxRetainedRanks)
+        _ranks.Clear();
+        if (_argumentRanges?.Capacity > MaxRetainedElements)
             _argumentRanges = null;
-        if (_newKeys?.Capacity > MaxRetainedRanks)
+        if (_newKeys?.Capacity > MaxRetainedElements)
             _newKeys = null;
     }
 }
