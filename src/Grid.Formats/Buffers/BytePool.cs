@@ -16,14 +16,8 @@ internal sealed class BytePool : ArrayPool<byte>
 {
     private const int StrongArraysPerCpu = 32;
 
-    /// <summary>The arrays that are kept for each CPU use at most 1/N of the heap.</summary>
+    /// <summary>Arrays that are held strongly use at most 1/N of the heap.</summary>
     private const int HeapPart = 8;
-
-    /// <summary>
-    /// Each size can keep this many bytes, up to 1/N of the heap, even if there are few CPUs. One large value is replicated in hundreds of
-    /// pieces. This affects at most four sizes.
-    /// </summary>
-    private const int BurstBytes = 64 << 20, BurstHeapPart = 64;
 
     /// <summary>Arrays up to this size are not on the large object heap, and are rented too often for a lock.</summary>
     private const int MaxSharedBytes = 64 << 10;
@@ -34,7 +28,6 @@ internal sealed class BytePool : ArrayPool<byte>
 
     private readonly int _maxStrongArraysPerSize;
     private readonly long _maxStrongBytes;
-    private readonly long _burstBytes;
     private readonly Bucket[] _buckets = [.. Enumerable.Range(0, MaxPooledLog2 + 1).Select(static _ => new Bucket())];
     private long _unreportedBytes;
 
@@ -44,7 +37,6 @@ internal sealed class BytePool : ArrayPool<byte>
 
         // All smaller sizes together take as much as the largest one.
         _maxStrongBytes = heapBytes / HeapPart / _maxStrongArraysPerSize / 2;
-        _burstBytes = Math.Min(BurstBytes, heapBytes / BurstHeapPart);
     }
 
     /// <summary>The pool of this process.</summary>
@@ -74,7 +66,7 @@ internal sealed class BytePool : ArrayPool<byte>
                 if (bucket.Weak.Count < MaxWeakArraysPerSize)
                     bucket.Weak.Push(new WeakReference<byte[]>(array));
             }
-            else if (bucket.Strong.Count < Math.Max(_maxStrongArraysPerSize, _burstBytes / array.Length))
+            else if (bucket.Strong.Count < _maxStrongArraysPerSize)
             {
                 bucket.Strong.Add(array);
             }

@@ -23,20 +23,6 @@ public sealed class BytePoolTests
         Assert.NotSame(array, _pool.Rent(LargeBytes));
     }
 
-    [Theory]
-    [InlineData(16 << 10, 512)]
-    [InlineData(1 << 10, 128)]
-    [InlineData(256, 64)]
-    public void The_pieces_of_a_large_value_are_kept_within_a_part_of_the_heap(long heapMiB, int kept)
-    {
-        BytePool pool = new(heapMiB << 20, cpus: 2);
-        foreach (byte[] piece in Enumerable.Range(0, kept + 10).Select(_ => pool.Rent(128 << 10)).ToArray())
-            pool.Return(piece);
-        pool.Trim();
-
-        Assert.Equal(kept * (128L << 10), pool.Trim());
-    }
-
     [Fact]
     public void The_garbage_collector_reclaims_an_idle_large_array()
     {
