@@ -41,6 +41,8 @@ public sealed partial class Keyspace
         MovingCollection moving = new(_contents, record.Value.ToArray());
         if (_contents.TryGetTree(address, out Tree tree))
         {
+            // Other writes free a few nodes each, which would not keep up with copies that replace each other.
+            _store.Nodes.FreeGarbage(tree.Bytes);
             _store.BeginCollectionMutation(version);
             Tree copy = TreeCopier.Copy(_store.Nodes, tree);
             StoredCollection.WriteTree(moving.Stored, copy);

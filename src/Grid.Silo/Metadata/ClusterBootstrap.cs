@@ -4,7 +4,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Records;
-using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;

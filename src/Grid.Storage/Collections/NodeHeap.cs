@@ -170,6 +170,13 @@ internal sealed unsafe class NodeHeap
         Free(node);
     }
 
+    /// <summary>Frees about <paramref name="bytes"/> of released trees. It moves no node.</summary>
+    public void FreeGarbage(long bytes)
+    {
+        for (long target = Bytes - bytes; _garbage.Count > 0 && Bytes > target;)
+            FreeNextGarbage();
+    }
+
     /// <summary>Frees or moves up to <paramref name="maxNodes"/> nodes. It invalidates every <see cref="TreeReader"/>.</summary>
     /// <param name="maxNodes">The work limit.</param>
     /// <param name="oldestBase">The lowest base version of the active snapshots, or the maximum value if there are none.</param>
@@ -178,12 +185,9 @@ internal sealed unsafe class NodeHeap
     {
         for (; maxNodes > 0; maxNodes--)
         {
-            if (_garbage.TryPop(out int id))
+            if (_garbage.Count > 0)
             {
-                Node node = _slots[id];
-                for (int i = 0; !node.IsLeaf && i < node.Count; i++)
-                    _garbage.Push(node.ChildAt(i));
-                Free(node);
+                FreeNextGarbage();
             }
             else if (_retired.TryPeek(out Retired retired) && retired.Version <= oldestBase)
             {
@@ -213,6 +217,14 @@ internal sealed unsafe class NodeHeap
 
     /// <summary>At each level, an edit can copy a node and split it in two. It can also add a root, and a shared member.</summary>
     private static int NodesPerEdit(in Tree tree) => (3 * (tree.Level + 1)) + (tree.Coding == TreeCoding.SharedMembers ? 2 : 1);
+
+    private void FreeNextGarbage()
+    {
+        Node node = _slots[_garbage.Pop()];
+        for (int i = 0; !node.IsLeaf && i < node.Count; i++)
+            _garbage.Push(node.ChildAt(i));
+        Free(node);
+    }
 
     private Node Allocate(int length)
     {

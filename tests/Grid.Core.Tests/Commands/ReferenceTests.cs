@@ -104,6 +104,18 @@ public sealed class ReferenceTests : IDisposable
     }
 
     [Fact]
+    public void Copies_that_replace_each_other_reuse_their_memory()
+    {
+        _rig.Run(["RPUSH", "list", .. Enumerable.Repeat("ten-bytes!", 50_000)]);
+        long one = _rig.Store.Nodes.Bytes;
+
+        for (int i = 0; i < 20; i++)
+            _rig.Run("COPY", "list", "copy", "REPLACE");
+
+        Assert.InRange(_rig.Store.Nodes.Bytes, 2 * one, 4 * one);
+    }
+
+    [Fact]
     public void A_copy_counts_as_growth_even_if_the_call_deletes_it()
     {
         _rig.Run(["RPUSH", "list", .. Enumerable.Repeat("ten-bytes!", 2000)]);
