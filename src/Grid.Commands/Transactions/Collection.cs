@@ -23,8 +23,10 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     /// <summary>A replacement up to this size does not count as growth, so that bookkeeping still works when memory is full.</summary>
     private const int MaxFreeReplacementBytes = 64;
 
-    private readonly OpenCollection _draft = transaction.Store.CreateOpenCollection();
     private readonly PendingEdits _pending = new();
+
+    /// <summary>It is null until a collection of this shard is opened or created, because it is large.</summary>
+    private OpenCollection _draft = null!;
 
     /// <summary>Takes the place of <see cref="_draft"/> for a stored collection of another shard.</summary>
     private RemoteDraft? _remote;
@@ -152,6 +154,18 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         Growth += new Item(key, value).PackedLength;
     }
 
+    /// <summary>Appends all items of another collection. A void evaluation may append none.</summary>
+    public void AppendAll(Collection source)
+    {
+        if (source.Entry.Edits.IsEmpty && source._remote?.Stored.DemandAll() is false)
+            return;
+        for (long rank = 0; rank < source.Count; rank++)
+        {
+            Item item = source[rank];
+            Insert(Count, item.Key, item.Value);
+        }
+    }
+
     public void Replace(long rank, ReadOnlySpan<byte> value)
     {
         Add(ItemEdit.Replace(rank, value));
@@ -167,12 +181,12 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         Count -= count;
     }
 
-    /// <summary>Removes the items at some ranks, which can repeat. It sorts the list.</summary>
-    public void RemoveAll(List<long> ranks)
+    /// <summary>Removes the items at some ranks, which can repeat. It sorts the ranks.</summary>
+    public void RemoveAll(Span<long> ranks)
     {
         // From the end, so that no removal shifts a later one, and with one edit for each run of neighbors.
         ranks.Sort();
-        for (int end = ranks.Count, start; end > 0; end = start)
+        for (int end = ranks.Length, start; end > 0; end = start)
         {
             start = end - 1;
             while (start > 0 && ranks[start - 1] >= ranks[start] - 1)
@@ -183,6 +197,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
 
     internal void Open(in EntryView stored)
     {
+        _draft ??= transaction.Store.CreateOpenCollection();
         _draft.Open(stored);
         _pending.Reset();
         _hasNewEdits = false;
@@ -194,6 +209,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
 
     internal void Create(EntryType type)
     {
+        _draft ??= transaction.Store.CreateOpenCollection();
         _draft.Create(type);
         _pending.Reset();
         _hasNewEdits = false;

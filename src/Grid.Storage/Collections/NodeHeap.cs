@@ -110,6 +110,18 @@ internal sealed unsafe class NodeHeap
         return node;
     }
 
+    /// <summary>Creates a node with the capacity, the children and the blobs of another one.</summary>
+    public Node Duplicate(Node node)
+    {
+        Node copy = Allocate(NodeSlots.CapacityOf(node));
+        int id = copy.Id;
+        Unsafe.CopyBlockUnaligned(copy.Start, node.Start, (uint)node.Length);
+        copy.Header.Id = id;
+        copy.Header.Version = _version;
+        RetainBlobs(copy);
+        return copy;
+    }
+
     /// <summary>Changes the capacity of a writable node. It keeps its ID.</summary>
     public Node Resize(Node node, int length) => _slots.Resize(node, length);
 
@@ -148,6 +160,23 @@ internal sealed unsafe class NodeHeap
             _garbage.Push(tree.Root);
     }
 
+    /// <summary>Frees a subtree that nothing refers to at once. It allocates no node.</summary>
+    /// <param name="node">Its root.</param>
+    /// <param name="children">The number of leading children that belong to it.</param>
+    public void FreeSubtree(Node node, int children)
+    {
+        for (int i = 0; !node.IsLeaf && i < children; i++)
+            FreeSubtree(_slots[node.ChildAt(i)], _slots[node.ChildAt(i)].Count);
+        Free(node);
+    }
+
+    /// <summary>Frees about <paramref name="bytes"/> of released trees. It moves no node.</summary>
+    public void FreeGarbage(long bytes)
+    {
+        for (long target = Bytes - bytes; _garbage.Count > 0 && Bytes > target;)
+            FreeNextGarbage();
+    }
+
     /// <summary>Frees or moves up to <paramref name="maxNodes"/> nodes. It invalidates every <see cref="TreeReader"/>.</summary>
     /// <param name="maxNodes">The work limit.</param>
     /// <param name="oldestBase">The lowest base version of the active snapshots, or the maximum value if there are none.</param>
@@ -156,12 +185,9 @@ internal sealed unsafe class NodeHeap
     {
         for (; maxNodes > 0; maxNodes--)
         {
-            if (_garbage.TryPop(out int id))
+            if (_garbage.Count > 0)
             {
-                Node node = _slots[id];
-                for (int i = 0; !node.IsLeaf && i < node.Count; i++)
-                    _garbage.Push(node.ChildAt(i));
-                Free(node);
+                FreeNextGarbage();
             }
             else if (_retired.TryPeek(out Retired retired) && retired.Version <= oldestBase)
             {
@@ -192,6 +218,14 @@ internal sealed unsafe class NodeHeap
     /// <summary>At each level, an edit can copy a node and split it in two. It can also add a root, and a shared member.</summary>
     private static int NodesPerEdit(in Tree tree) => (3 * (tree.Level + 1)) + (tree.Coding == TreeCoding.SharedMembers ? 2 : 1);
 
+    private void FreeNextGarbage()
+    {
+        Node node = _slots[_garbage.Pop()];
+        for (int i = 0; !node.IsLeaf && i < node.Count; i++)
+            _garbage.Push(node.ChildAt(i));
+        Free(node);
+    }
+
     private Node Allocate(int length)
     {
         Node node = _slots.Allocate(length);
@@ -202,12 +236,7 @@ internal sealed unsafe class NodeHeap
 
     private Node Copy(Node node)
     {
-        Node copy = Allocate(NodeSlots.CapacityOf(node));
-        int id = copy.Id;
-        Unsafe.CopyBlockUnaligned(copy.Start, node.Start, (uint)node.Length);
-        copy.Header.Id = id;
-        copy.Header.Version = _version;
-        RetainBlobs(copy);
+        Node copy = Duplicate(node);
         Release(node);
         return copy;
     }
