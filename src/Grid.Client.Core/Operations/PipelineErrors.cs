@@ -41,7 +41,7 @@ internal static class PipelineErrors
             { Shard = shard, Keyspace = operation.Keyspace, IsCongestion = true },
             BatchStatus.ResendFrom or BatchStatus.Indeterminate => Late(),
             _ when failureReason is null => Late(),
-            _ when failureReason.Fault is GridAccessDeniedException denial => Connections.Refusals.Repeat(denial),
+            _ when failureReason.Fault is GridAccessDeniedException denial => Refusals.Repeat(denial),
             _ => new GridUnavailableException(
                 $"{what} found no available primary {within}{Unchanged(operation)}. Run `grid status` to see the shard's state." +
                 starvation + Cause(failureReason, " Last error: "), failureReason.Fault)
