@@ -107,6 +107,6 @@ internal sealed class LeasedCommands : IShardRules, ICallThread
     {
         CommandArguments arguments = CommandArguments.Parse(operation.Value, _arguments);
         return arguments.Count > 1 && CommandTable.Standard.Find(arguments[0]) is { } spec && Names.Contains(spec.Name)
-            && arguments[1].SequenceEqual(operation.Key);
+            && (spec.Keys.Last == 1 || arguments.Count == 2) && arguments[1].SequenceEqual(operation.Key);
     }
 }
