@@ -228,6 +228,8 @@ public static class GridSiloExtensions
         ClientConnections.AddTo(services);
         DirectSockets.AddTo(services);
         ClientListener.AddTo(services);
+        services.AddSingleton<ControlMethods>();
+        services.AddTransient<IControlSession, ControlSession>();
         PairListener.AddTo(services);
         ClientsOnSiloPort.AddTo(services);
         services.AddSingleton<IClusterIdentitySource, ClusterIdentitySource>();

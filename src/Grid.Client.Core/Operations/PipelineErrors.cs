@@ -1,3 +1,4 @@
+using Grid.Client.Compatibility;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Operations;

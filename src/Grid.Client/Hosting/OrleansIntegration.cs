@@ -87,7 +87,7 @@ internal sealed class OrleansIntegration : IOrleansIntegration
         if (ClientConnectionHooks.HasApplicationMiddleware(services))
         {
             throw new InvalidOperationException(
-                "The application configures ClientConnectionOptions, but has no Orleans client that could run that middleware. Call " +
+                "The application adds middleware to Orleans' client connections, but has no Orleans client that could run it. Call " +
                 "UseOrleansClient(), and set Orleans:Clustering:ProviderType to Grid so that it uses Grid's connection string.");
         }
 

@@ -1,6 +1,5 @@
 using Grid.Client.Keyspaces;
 using Grid.Formats.Operations;
-using Grid.Silo.Keyspaces;
 
 namespace Grid.Server.Restores;
 

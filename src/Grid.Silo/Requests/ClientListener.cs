@@ -56,7 +56,6 @@ internal sealed partial class ClientListener(
     public static void AddTo(IServiceCollection services)
     {
         services.AddSingleton<ClientListener>();
-        services.AddSingleton<ControlMethods>();
         services.AddSingleton<GatewayDirectory>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<ClientListener>());
         services.HandleClients<ClientListener>(static (handler, next, context) => handler.RunAsync(next, context));
@@ -125,7 +124,7 @@ internal sealed partial class ClientListener(
         };
 
         // The control methods depend on the routes, which depend on this class.
-        ServedClient connection = new(context, handler, front.Counts, services.GetRequiredService<ControlMethods>());
+        ServedClient connection = new(context, handler, front.Counts, services.GetRequiredService<IControlSession>());
         context.Features.Set<IDrainableConnection>(connection);
         lock (_lock)
         {

@@ -4,7 +4,6 @@ using Grid.Client;
 using Grid.Client.Control;
 using Grid.Node.Requests;
 using Grid.Security;
-using Grid.Silo.Topics;
 using Grid.Transport;
 using Grid.Transport.Frames;
 using Microsoft.AspNetCore.Connections;
@@ -12,27 +11,17 @@ using Microsoft.AspNetCore.Connections;
 namespace Grid.Silo.Requests;
 
 /// <summary>The silo's end of a client's direct connection.</summary>
-internal sealed class ServedClient(ConnectionContext context, ClientRequestHandler handler, BundleCounts counts, ControlMethods control)
+internal sealed class ServedClient(ConnectionContext context, ClientRequestHandler handler, BundleCounts counts, IControlSession control)
     : ServedBatches(context, ThreadPoolWorkQueue.Instance, handler), IDrainableConnection
 {
     private const int MaxControlCalls = 1024;
 
-    private readonly Lock _lock = new();
     private ArrayBufferWriter<byte>? _parts;
-    private ConnectionTopics? _topics;
     private int _controlCalls;
     private long _controlBytes;
-    private bool _hasEnded;
 
     /// <summary>Ends the connection's subscriptions.</summary>
-    public void OnEnded()
-    {
-        lock (_lock)
-        {
-            _hasEnded = true;
-            _ = _topics?.EndAsync();
-        }
-    }
+    public void OnEnded() => control.End();
 
     protected override void OnBatchesRead(int batches) => counts.Add(batches, Lane, isDirect: true);
 
@@ -77,7 +66,7 @@ internal sealed class ServedClient(ConnectionContext context, ClientRequestHandl
         {
             if (isOverloaded)
                 throw new GridOverloadedException("Too many control calls of this connection are waiting; try again.");
-            byte[] result = await control.ExecuteAsync(method, body, handler.Caller, GetTopics).ConfigureAwait(false);
+            byte[] result = await control.ExecuteAsync(method, body, handler.Caller).ConfigureAwait(false);
             Reply(id, [ControlChannel.Success, .. result]);
         }
         catch (Exception lost) when (lost is TimeoutException or OrleansException or OperationCanceledException or ObjectDisposedException)
@@ -94,15 +83,6 @@ internal sealed class ServedClient(ConnectionContext context, ClientRequestHandl
         {
             Interlocked.Decrement(ref _controlCalls);
             Interlocked.Add(ref _controlBytes, -body.Length);
-        }
-    }
-
-    private ConnectionTopics GetTopics()
-    {
-        lock (_lock)
-        {
-            ObjectDisposedException.ThrowIf(_hasEnded, this);
-            return _topics ??= control.CreateTopics();
         }
     }
 }

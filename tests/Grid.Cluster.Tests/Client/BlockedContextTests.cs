@@ -72,7 +72,7 @@ public sealed class BlockedContextTests(EmbeddedSilo silo) : IClassFixture<Embed
 
     private static async Task LockAsync(IGrid grid)
     {
-        IAsyncDisposable held = await grid.GetLock("lock").AcquireAsync().ConfigureAwait(false);
+        HeldLock held = await grid.GetLock("lock").AcquireAsync().ConfigureAwait(false);
         await held.DisposeAsync().ConfigureAwait(false);
     }
 

@@ -6,7 +6,6 @@ using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Security;
 using Grid.Silo.Requests;
 using Grid.Silo.Topics;
-using Grid.Testing;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Microsoft.Extensions.DependencyInjection;

@@ -2,7 +2,6 @@ using System.Security.Cryptography.X509Certificates;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Embedding;
-using Grid.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;

@@ -21,12 +21,12 @@ public sealed class CoreSerializerTests : IAsyncDisposable
     {
         IKeyspace<Sku, Product> products = _grid.GetKeyspace<Sku, Product>("products", new() { KeyEncoding = KeyEncoding.Normalized });
         await products.SetAsync(new("a", 1), Tea, cancellationToken: Token);
-        await products.UpdateAsync(new("a", 1), static old => old.Value with { Price = 2 }, cancellationToken: Token);
+        await products.UpdateAsync(new("a", 1), static old => old.Value! with { Price = 2 }, cancellationToken: Token);
         Assert.Equal(1, await products.Query().Where(product => product.Price > 1.9m).CountAsync(Token));
 
         var days = _grid.GetKeyspace<DateOnly, Dictionary<string, List<Product>>>("days");
         await days.SetAsync(DateOnly.MaxValue, new() { ["a"] = [Tea] }, cancellationToken: Token);
-        Assert.Equal([Tea], (await days.GetAsync(DateOnly.MaxValue, cancellationToken: Token)).Value["a"]);
+        Assert.Equal([Tea], (await days.GetAsync(DateOnly.MaxValue, cancellationToken: Token)).Value!["a"]);
         Assert.True(await _grid.GetKeyspace("shop").GetSet<Sku>("sold").AddAsync(new Sku("a", 1), cancellationToken: Token));
 
         ITopic<Product> topic = _grid.GetTopic<Product>("news");

@@ -21,7 +21,7 @@ public sealed class OrleansInternalsTests
     [InlineData("ClientConnectionOptions", "Client")]
     [InlineData("SiloConnectionOptions", "Security")]
     [InlineData("SocketConnectionOptions", "Security")]
-    [InlineData("GetKeyedServices<IConnectionFactory>", "Security")]
+    [InlineData("GetKeyedServices<IConnectionFactory>", "Client", "Security")]
     [InlineData("\"hosted-", "DurableStreams", "Security")]
     [InlineData("\"sys.svc.", "Security")]
     [InlineData("\"diag.asm", "Security")]

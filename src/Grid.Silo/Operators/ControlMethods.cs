@@ -7,11 +7,11 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Control;
 using Grid.Security;
 using Grid.Silo.Grains;
-using Grid.Silo.Operators;
+using Grid.Silo.Requests;
 using Grid.Silo.Topics;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Grid.Silo.Requests;
+namespace Grid.Silo.Operators;
 
 /// <summary>Executes the control calls of clients. Thread-safe.</summary>
 /// <remarks>
