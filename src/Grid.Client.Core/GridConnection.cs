@@ -26,7 +26,8 @@ public sealed class GridConnection : IGrid, IAsyncDisposable
     /// <summary>Connects to a cluster with the default options, and without encryption or a login.</summary>
     /// <param name="connectionString">An address such as <c>grid:30000</c>. See <see cref="GridClientOptions.ConnectionString"/>.</param>
     /// <param name="cancellationToken">A token to cancel the attempt.</param>
-    /// <inheritdoc cref="OpenAsync(GridClientOptions, GridSecurityOptions?, ILoggerFactory?, CancellationToken)"/>
+    /// <exception cref="OptionsValidationException">The connection string or a certificate is invalid.</exception>
+    /// <exception cref="GridException">No silo responded in time, or the cluster has refused the client.</exception>
     public static Task<GridConnection> OpenAsync(string connectionString, CancellationToken cancellationToken = default) =>
         OpenAsync(connectionString, new GridSecurityOptions(), cancellationToken);
 
@@ -34,7 +35,8 @@ public sealed class GridConnection : IGrid, IAsyncDisposable
     /// <param name="connectionString">An address such as <c>grid:30000</c>. See <see cref="GridClientOptions.ConnectionString"/>.</param>
     /// <param name="security">The certificates and credentials.</param>
     /// <param name="cancellationToken">A token to cancel the attempt.</param>
-    /// <inheritdoc cref="OpenAsync(GridClientOptions, GridSecurityOptions?, ILoggerFactory?, CancellationToken)"/>
+    /// <exception cref="OptionsValidationException">The connection string or a certificate is invalid.</exception>
+    /// <exception cref="GridException">No silo responded in time, or the cluster has refused the client.</exception>
     public static Task<GridConnection> OpenAsync(
         string connectionString, GridSecurityOptions security, CancellationToken cancellationToken = default)
     {

@@ -3,6 +3,7 @@ using Grid.Client;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 #endregion
+using Microsoft.Extensions.Configuration;
 using Xunit;
 
 namespace Grid.Examples;
@@ -20,10 +21,12 @@ public sealed class ClientProgram(RunningGrid running)
     [Fact]
     public async Task A_program_without_a_host_connects_in_one_line()
     {
-        string address = Host.CreateApplicationBuilder(running.ClientArguments).Configuration["ConnectionStrings:grid"]!;
+        ConfigurationManager settings = Host.CreateApplicationBuilder(running.ClientArguments).Configuration;
+        string address = settings["ConnectionStrings:grid"]!;
+        GridSecurityOptions security = settings.GetSection("Security").Get<GridSecurityOptions>()!;
 
         #region connection
-        await using GridConnection grid = await GridConnection.OpenAsync(address);      // For example, "grid:30000".
+        await using GridConnection grid = await GridConnection.OpenAsync(address, security);   // For example, "grid:30000".
         long starts = await grid.GetKeyspace<string, long>("counters").IncrementAsync("starts");
         #endregion
 
@@ -34,8 +37,12 @@ public sealed class ClientProgram(RunningGrid running)
     public async Task Each_named_client_has_its_own_connection_string()
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(running.ClientArguments);
-        builder.Configuration["ConnectionStrings:orders"] = builder.Configuration["ConnectionStrings:grid"];
-        builder.Configuration["ConnectionStrings:sessions"] = builder.Configuration["ConnectionStrings:grid"];
+        foreach (string name in (string[])["orders", "sessions"])
+        {
+            builder.Configuration[$"ConnectionStrings:{name}"] = builder.Configuration["ConnectionStrings:grid"];
+            foreach (IConfigurationSection setting in builder.Configuration.GetSection("Security").GetChildren())
+                builder.Configuration[$"GridClients:{name}:{setting.Path}"] = setting.Value;
+        }
 
         #region keyed-clients
         builder.AddKeyedGridClient("orders");                                           // ConnectionStrings:orders

@@ -46,7 +46,7 @@ public sealed class QuietCacheTests
         using IHost client = Build(
             static builder => builder.AddGridClient().Services.Configure<GridHybridCacheOptions>(static cache =>
                 cache.KeyspaceOptions = new KeyspaceOptions { Timeout = TimeSpan.FromSeconds(1) }),
-            $"ConnectionStrings:grid={gateway.Address}");
+            $"ConnectionStrings:grid={gateway.Address};discovery=false");
         await client.StartAsync(Token);
         await UseCacheAsync(client, "tea");
 

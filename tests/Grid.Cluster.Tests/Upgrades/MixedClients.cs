@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Grid.Client;
+using Grid.Client.Hosting;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
 
@@ -10,6 +12,7 @@ namespace Grid.Cluster.Tests.Upgrades;
 
 /// <summary>
 /// Two clients that each run an <see cref="UpgradeLoad"/>: the previous release's in its own process, and the current one in this process.
+/// The current one uses grain calls, as the <c>grid</c> tool does while there are silos of the previous release.
 /// </summary>
 internal sealed class MixedClients : IAsyncDisposable
 {
@@ -45,7 +48,11 @@ internal sealed class MixedClients : IAsyncDisposable
     /// <summary>Connects both clients to the gateways, and starts loads whose keyspaces are derived from the name.</summary>
     public static async Task<MixedClients> StartAsync(PreviousRelease release, string gateways, string name)
     {
-        IHost host = EmbeddedHost.Build(static builder => builder.AddGridClient(), $"ConnectionStrings:grid={gateways}");
+        IHost host = EmbeddedHost.Build(
+            static builder => builder.UseOrleansClient().AddGridClient(),
+            $"ConnectionStrings:grid={gateways}",
+            "Orleans:Clustering:ProviderType=Grid");
+        host.Services.GetRequiredService<CarrierOptions>().UsesGrainCalls = true;
         try
         {
             await host.StartAsync(TestContext.Current.CancellationToken);

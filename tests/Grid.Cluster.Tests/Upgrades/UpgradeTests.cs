@@ -1,3 +1,4 @@
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Disks;
 using Grid.Cluster.Tests.Server;
@@ -19,6 +20,9 @@ public sealed class UpgradeTests
         await using MixedCluster cluster = await MixedCluster.StartAsync(home, previous.Server, GridProcesses.NoFreezes);
         await using MixedClients clients = await MixedClients.StartAsync(previous, cluster.Gateways, "rolling");
         await clients.ExpectProgressAsync($"to silos of {PreviousRelease.Version}");
+        GridClientOptions direct = new() { ConnectionString = cluster.Gateways, ConnectTimeout = Until.Limit };
+        GridException refusal = await Assert.ThrowsAsync<GridUnavailableException>(() => ConnectAsync(direct));
+        Assert.Contains("Upgrade the silos first", refusal.Message, StringComparison.Ordinal);
 
         for (int silo = 0; silo < MixedCluster.Silos; silo++)
         {
@@ -26,6 +30,7 @@ public sealed class UpgradeTests
             await clients.ExpectProgressAsync($"after the upgrade of silo {silo}");
         }
 
+        await ConnectAsync(direct);
         await clients.StopAsync();
         await cluster.ExpectEqualCopiesAsync(GridBinary.Path);
         ClusterStatus status = await cluster.UntilHealthyAsync();
@@ -72,6 +77,12 @@ public sealed class UpgradeTests
         await later.ExpectProgressAsync("after the full restart");
         await later.StopAsync();
         await cluster.ExpectEqualCopiesAsync(current);
+    }
+
+    private static async Task ConnectAsync(GridClientOptions options)
+    {
+        await using GridConnection grid = await GridConnection.OpenAsync(options, cancellationToken: TestContext.Current.CancellationToken);
+        await grid.WaitUntilReadyAsync(Until.Limit, TestContext.Current.CancellationToken);
     }
 
     private static async Task FreezeAsync(MixedCluster cluster, MixedClients clients, int silo)

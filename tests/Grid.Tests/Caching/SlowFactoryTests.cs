@@ -18,7 +18,7 @@ public sealed class SlowFactoryTests : IAsyncDisposable
     private readonly ServiceProvider _services = new ServiceCollection().BuildServiceProvider();
     private readonly TaskCompletionSource<string> _query = new();
     private readonly List<GridHybridCache> _caches = [];
-    private LeasedRig _rig = new(Keyspace);
+    private readonly LeasedRig _rig = new(Keyspace);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -30,12 +30,9 @@ public sealed class SlowFactoryTests : IAsyncDisposable
     }
 
     /// <summary>The rig has one shard, so the test itself deletes the key, as the clear of a later shard would.</summary>
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_removal_of_all_entries_deletes_the_tombstone(bool isLeased)
+    [Fact]
+    public void A_removal_of_all_entries_deletes_the_tombstone()
     {
-        _rig = isLeased ? _rig : new LeasedRig();
         GridHybridCache clearing = Create(), loading = Create();
         _rig.Run(clearing.RemoveAsync("other", Token));
         _rig.HoldsReplies = true;

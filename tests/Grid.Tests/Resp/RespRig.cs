@@ -75,6 +75,9 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
     /// <summary>The commands in flight, each as its name and first argument.</summary>
     public string[] InFlight => [.. _inFlight.Select(static call => Summary(call.Command))];
 
+    /// <summary>The oldest command in flight.</summary>
+    public byte[] OldestSent => _inFlight[0].Command;
+
     /// <summary>The calls in flight.</summary>
     public ShardCall[] Calls => [.. _inFlight.Select(static call => call.Call)];
 

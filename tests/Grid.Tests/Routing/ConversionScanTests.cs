@@ -102,9 +102,9 @@ public sealed class ConversionScanTests : IDisposable
     /// <summary>Runs the port's calls on the shards of the cluster that converts.</summary>
     private void ServePages(int count)
     {
-        for (; count > 0 && _port.Calls is [var call]; count--)
+        for (; count > 0 && _port.Calls is [var call, ..]; count--)
         {
-            Ticket page = _cluster.Send(call.Shard, new Op(OperationKind.ReadCommand, "{}") { Encoded = _port.LastSent });
+            Ticket page = _cluster.Send(call.Shard, new Op(OperationKind.ReadCommand, "{}") { Encoded = _port.OldestSent });
             _port.Run(_port.InFlight[0], Encoding.Latin1.GetString(page.Done.Only.Bytes));
         }
     }

@@ -29,7 +29,7 @@ public sealed class ClientGrainTests
         GrainClasses.Where(IsReachable),
         static grain => Assert.True(grain.IsAssignableTo(typeof(IIncomingGrainCallFilter))));
 
-    private static bool IsOfClient(Type contract) => contract.Assembly == typeof(IGrid).Assembly;
+    private static bool IsOfClient(Type contract) => contract.Assembly == typeof(IShardGrain).Assembly;
 
     private bool IsReachable(Type grain) =>
         _rules.MaySend(grain.GetCustomAttribute<GrainTypeAttribute>()!.GetGrainType(null!, grain).AsSpan(), isAnswer: false);
