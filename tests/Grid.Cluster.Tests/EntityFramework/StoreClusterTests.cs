@@ -37,10 +37,9 @@ public sealed class StoreClusterTests : IAsyncLifetime
         string previous = (await PreviousRelease.GetAsync()).PrepareHarness();
         using TemporaryDirectory home = new();
         await using MixedCluster cluster = await MixedCluster.StartAsync(home, previous, [GridProcesses.NoFreezes, .. _database.SiloArguments]);
-        string[] settings = [$"ConnectionStrings:grid={cluster.Gateways}"];
         foreach ((int silo, string binary) in new[] { (0, GridBinary.Harness), (1, GridBinary.Harness), (0, previous) })
         {
-            await UseClientAsync(settings, async grid =>
+            await UseClientAsync(MixedClients.BuildCurrent(cluster.Gateways), async grid =>
             {
                 await _items.WriteAsync(grid, Through);
                 await _items.BreakAsync();
@@ -56,7 +55,7 @@ public sealed class StoreClusterTests : IAsyncLifetime
 
         // The previous release would write the old rows back if it found the marks of a write-through without its decision.
         int[] silos = [.. Enumerable.Range(0, MixedCluster.Silos)];
-        await UseClientAsync(settings, async grid =>
+        await UseClientAsync(MixedClients.BuildCurrent(cluster.Gateways), async grid =>
         {
             await _items.WriteAsync(grid, Through);
             Array.ForEach(silos, silo => cluster.Silo(silo).Kill());
@@ -64,7 +63,7 @@ public sealed class StoreClusterTests : IAsyncLifetime
                 await cluster.StartAgainAsync(silo, previous);
             await cluster.UntilHealthyAsync();
         });
-        await UseClientAsync(settings, _items.CheckAsync);
+        await UseClientAsync(MixedClients.BuildCurrent(cluster.Gateways), _items.CheckAsync);
     }
 
     [Fact]
@@ -101,9 +100,12 @@ public sealed class StoreClusterTests : IAsyncLifetime
         });
     }
 
-    private static async Task UseClientAsync(string[] settings, Func<IGrid, Task> use)
+    private static Task UseClientAsync(string[] settings, Func<IGrid, Task> use) =>
+        UseClientAsync(EmbeddedHost.Build(static builder => builder.AddGridClient(), settings), use);
+
+    private static async Task UseClientAsync(IHost built, Func<IGrid, Task> use)
     {
-        using IHost client = EmbeddedHost.Build(static builder => builder.AddGridClient(), settings);
+        using IHost client = built;
         await client.StartAsync();
         await use(EmbeddedHost.GridOf(client));
         await client.StopAsync();

@@ -12,7 +12,6 @@ namespace Grid.Cluster.Tests.Upgrades;
 
 /// <summary>
 /// Two clients that each run an <see cref="UpgradeLoad"/>: the previous release's in its own process, and the current one in this process.
-/// The current one uses grain calls, as the <c>grid</c> tool does while there are silos of the previous release.
 /// </summary>
 internal sealed class MixedClients : IAsyncDisposable
 {
@@ -45,14 +44,21 @@ internal sealed class MixedClients : IAsyncDisposable
         $"Current client:\n{string.Join('\n', _failures.TakeLast(10))}\n" +
         $"Previous client:\n{string.Join('\n', _previous.Errors.Split('\n').TakeLast(30))}";
 
-    /// <summary>Connects both clients to the gateways, and starts loads whose keyspaces are derived from the name.</summary>
-    public static async Task<MixedClients> StartAsync(PreviousRelease release, string gateways, string name)
+    /// <summary>Builds a current client that uses grain calls, because silos of the previous release refuse a direct one.</summary>
+    public static IHost BuildCurrent(string gateways)
     {
         IHost host = EmbeddedHost.Build(
             static builder => builder.UseOrleansClient().AddGridClient(),
             $"ConnectionStrings:grid={gateways}",
             "Orleans:Clustering:ProviderType=Grid");
         host.Services.GetRequiredService<CarrierOptions>().UsesGrainCalls = true;
+        return host;
+    }
+
+    /// <summary>Connects both clients to the gateways, and starts loads whose keyspaces are derived from the name.</summary>
+    public static async Task<MixedClients> StartAsync(PreviousRelease release, string gateways, string name)
+    {
+        IHost host = BuildCurrent(gateways);
         try
         {
             await host.StartAsync(TestContext.Current.CancellationToken);

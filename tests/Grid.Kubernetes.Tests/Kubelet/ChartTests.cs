@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.OrleansInternals;
 using Grid.Harness;
 using Grid.Harness.Chaos;
 using Grid.Kubernetes.Tests.Agent;
@@ -22,6 +23,9 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
     private static readonly LoadLevel Load =
         new(Shards: 6, MixedCallsPerSecond: 2, ProbePause: TimeSpan.FromSeconds(4), ClockLag: TimeSpan.FromDays(1));
 
+    /// <summary>Whether the client must use grain calls, because silos of the previous release refuse a direct one.</summary>
+    private bool _hasPreviousSilos;
+
     [Fact]
     public async Task Install_kill_delete_scale_and_test()
     {
@@ -37,6 +41,7 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
     [Fact]
     public async Task Upgrade_from_the_last_release()
     {
+        _hasPreviousSilos = true;
         await InstallAsync(Container.PreviousTag);
         Assert.Equal(Container.PreviousTag, await VersionAsync());
         await UnderLoadAsync($"Upgrade from {Container.PreviousTag}", Disruption.Planned, 3, async () =>
@@ -55,7 +60,7 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
     }
 
     /// <summary>Connects through the service's DNS name, with timeouts for the emulation.</summary>
-    private static Task<HarnessClient> ConnectAsync()
+    private Task<HarnessClient> ConnectAsync()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration["ConnectionStrings:grid"] = "grid.grid:30000";
@@ -64,6 +69,8 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
             options.Timeout = TimeSpan.FromSeconds(25);
             options.ConnectTimeout = TimeSpan.FromMinutes(2);
         });
+        if (_hasPreviousSilos)
+            ClientConnectionHooks.AddEmptyApplicationMiddleware(builder.Services);
         return HarnessClient.StartWithOrleansAsync(builder);
     }
 

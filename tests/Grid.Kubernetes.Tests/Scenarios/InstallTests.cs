@@ -31,6 +31,7 @@ public sealed class InstallTests(Installation installation) : Scenario(installat
     public async Task Upgrade_from_the_last_release_and_roll_back()
     {
         string[] commands = Guide.Read("Upgrade and roll back", 2);
+        HasPreviousSilos = true;
         await InstallAsync($"--set image.tag={Container.PreviousTag}");
         Assert.Equal(Container.PreviousTag, await VersionAsync());
         await RollingUpdateAsync($"Upgrade from {Container.PreviousTag}", commands[0]);
