@@ -1,5 +1,4 @@
 using System.Reflection;
-using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Security;
 using Grid.Silo;
