@@ -166,7 +166,10 @@ public sealed class WorkQueue<T> : WorkQueue
     /// <param name="options">The options, or null for the defaults.</param>
     /// <param name="logger">The logger, or null for none.</param>
     /// <param name="stoppingToken">Starts a graceful shutdown.</param>
-    /// <returns>A task that completes without an exception, at most 5 s after <see cref="WorkerOptions.ShutdownTimeout"/>.</returns>
+    /// <returns>
+    /// A task that completes without an exception, at most 5 s after <see cref="WorkerOptions.ShutdownTimeout"/>. It also completes if the
+    /// client is disposed, once the worker's lease has ended.
+    /// </returns>
     /// <exception cref="ArgumentOutOfRangeException">An option is out of range.</exception>
     public Task RunWorkerAsync(
         Func<Job<T>, CancellationToken, Task> handler,

@@ -1,9 +1,11 @@
 #region client
 using Grid.Client;
+#endregion
+using Microsoft.Extensions.Configuration;
+#region client
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 #endregion
-using Microsoft.Extensions.Configuration;
 using Xunit;
 
 namespace Grid.Examples;

@@ -160,8 +160,8 @@ internal sealed partial class DirectTransport : IGridTransport, IShardTransport
             return new GridUnavailableException($"Cannot connect to cluster '{_target.ClusterId}': {failure.Message}.");
         string within = waited is { } time ? $" within {time.TotalSeconds:0.#} s" : "";
         return new GridUnavailableException(
-            $"No silo of cluster '{_target.ClusterId}' responded at {_target.Where}{within}: {ClauseOf(failure)}. Start one, for example " +
-            $"with 'grid serve', or set {_target.Setting} to the HOST:PORT of a running gateway.{Advice()}");
+            $"No silo of cluster '{_target.ClusterId}' responded at {_target.Where}{within}: {ClauseOf(failure)}. If none runs there, " +
+            $"start one, for example with 'grid serve', or set {_target.Setting} to the HOST:PORT of a running gateway.{Advice()}");
     }
 
     private void OnEvent(ConnectionEvent change)

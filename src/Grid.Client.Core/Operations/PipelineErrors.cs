@@ -42,6 +42,9 @@ internal static class PipelineErrors
             { Shard = shard, Keyspace = operation.Keyspace, IsCongestion = true },
             BatchStatus.ResendFrom or BatchStatus.Indeterminate => Late(),
             _ when failureReason is null => Late(),
+            _ when failureReason == Trouble.ShuttingDown => new GridUnavailableException(
+                $"{what} was not completed{Unchanged(operation)}: the client is shutting down.")
+            { Shard = shard, Keyspace = operation.Keyspace, IsUnanswered = true },
             _ when failureReason.Fault is GridAccessDeniedException denial => Refusals.Repeat(denial),
             _ => new GridUnavailableException(
                 $"{what} found no available primary {within}{Unchanged(operation)}. Run `grid status` to see the shard's state." +

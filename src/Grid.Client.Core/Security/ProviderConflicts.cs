@@ -11,6 +11,12 @@ internal static class ProviderConflicts
     /// <exception cref="OptionsValidationException">They are not. The message has names, but no values.</exception>
     public static GridSecurityOptions Check(GridSecurityOptions options)
     {
+        if (FindNull(options) is { } missing)
+        {
+            throw new OptionsValidationException(
+                Section, typeof(GridSecurityOptions), [$"{Section}:{missing} is null. Set a value, or leave it empty."]);
+        }
+
         List<string> errors = [];
         if (options.PasswordProvider is not null)
         {
@@ -54,4 +60,14 @@ internal static class ProviderConflicts
                 errors.Add($"{method} cannot be combined with {Section}:{key}. Remove one of them.");
         }
     }
+
+    /// <summary>Code can assign null despite the annotations, such as the value of a missing environment variable.</summary>
+    private static string? FindNull(GridSecurityOptions options) => options switch
+    {
+        { Certificate: null } => nameof(options.Certificate),
+        { TokenFile: null } => nameof(options.TokenFile),
+        { User: null } => nameof(options.User),
+        { User.Length: > 0, UserPassword: null } => nameof(options.UserPassword),
+        _ => null,
+    };
 }

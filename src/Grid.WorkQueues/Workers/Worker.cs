@@ -27,13 +27,20 @@ internal static class Worker
             cancelJobs.CancelAfter(context.Options.ShutdownTimeout);
         });
         using QueueMaintenance maintenance = new(context);
-        Task maintaining = maintenance.RunAsync(stopping);
+        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        Task maintaining = maintenance.RunAsync(ending.Token);
         while (!stopping.IsCancellationRequested)
         {
             using WorkerLease lease = new(context);
             try
             {
                 await lease.AcquireAsync(stopping).ConfigureAwait(false);
+            }
+            catch (ObjectDisposedException)
+            {
+                // The client is disposed, so no retry can succeed.
+                await ending.CancelAsync().ConfigureAwait(false);
+                break;
             }
             catch (Exception error)
             {

@@ -8,6 +8,7 @@ using Grid.Silo.Requests;
 using Grid.Silo.Topics;
 using Grid.Transport;
 using Grid.Transport.Connections;
+using Grid.WorkQueues;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -45,6 +46,16 @@ public sealed class GridConnectionTests(EmbeddedSilo silo) : IClassFixture<Embed
         }
 
         await Until.TrueAsync("the session has ended", () => silo.Host.Services.GetRequiredService<TopicSessionLimit>().Count == 0);
+    }
+
+    [Fact]
+    public async Task A_worker_ends_with_its_connection()
+    {
+        GridConnection grid = await OpenAsync(Shop);
+        WorkQueue<string> queue = grid.GetWorkQueue<string>("mails");
+        await grid.DisposeAsync();
+
+        await queue.RunWorkerAsync(static (_, _) => Task.CompletedTask, stoppingToken: Token).WaitAsync(Until.Limit, Token);
     }
 
     [Fact]

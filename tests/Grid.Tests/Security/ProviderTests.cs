@@ -103,6 +103,7 @@ public sealed class ProviderTests : IDisposable
         keyless.ImportFromPemFile(root);
         Func<CancellationToken, ValueTask<string>> secret = static _ => new(Secret);
 
+        Refused(new GridSecurityOptions { User = "a", UserPassword = null! }, "Security:UserPassword is null");
         Refused(new GridSecurityOptions().UsePasswordProvider(secret), "Set Security:User");
         Refused(new GridSecurityOptions { User = "a", UserPassword = Secret }.UsePasswordProvider(secret), "with Security:UserPassword");
         Refused(new GridSecurityOptions { User = "a" }.UseTokenProvider(secret), "with Security:User.");
