@@ -46,7 +46,7 @@ internal sealed class OrleansGridSerializer(Func<Serializer> serializer) : Defau
         {
             try
             {
-                serializer.Serialize(value, destination);
+                OrleansNesting.Write(serializer, value, destination);
             }
             catch (CodecNotFoundException missing)
             {
@@ -60,7 +60,7 @@ internal sealed class OrleansGridSerializer(Func<Serializer> serializer) : Defau
         {
             try
             {
-                serializer.Serialize(value, destination);
+                OrleansNesting.Write(serializer, value, destination);
                 return true;
             }
             catch (CodecNotFoundException)
@@ -69,6 +69,6 @@ internal sealed class OrleansGridSerializer(Func<Serializer> serializer) : Defau
             }
         }
 
-        public override T Read(ReadOnlySpan<byte> source) => serializer.Deserialize(source)!;
+        public override T Read(ReadOnlySpan<byte> source) => OrleansNesting.Read(serializer, source, sessions);
     }
 }

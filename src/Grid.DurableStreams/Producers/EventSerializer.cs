@@ -39,7 +39,7 @@ internal sealed class EventSerializer(Serializer serializer, TypeGuard guard, st
     /// <summary>Includes the event's type, so that a filter or a consumer of a base type can read it.</summary>
     public ReadOnlyMemory<byte> Serialize<T>(T item)
     {
-        byte[] payload = _events.SerializeToArray(item);
+        byte[] payload = Write(_events, item);
         if (!_check.IsPlain(item, payload) && FindLoss(item, payload) is { } loss)
             guard.OnLoss($"an event of stream provider '{provider}'", item!.GetType(), loss);
         return payload;
@@ -83,7 +83,7 @@ internal sealed class EventSerializer(Serializer serializer, TypeGuard guard, st
         if (entries is null && span is null)
             return null;
         string state = span?.TraceStateString is { Length: <= MaxTraceStateLength } text ? text : "";
-        return new EventContext(span?.Id ?? "", state, entries is null ? [] : serializer.SerializeToArray(entries));
+        return new EventContext(span?.Id ?? "", state, entries is null ? [] : Write(_contexts, entries));
     }
 
     /// <summary>Adds the producer's entries to the request context. Call this in an async method, whose end restores the context.</summary>
@@ -100,16 +100,30 @@ internal sealed class EventSerializer(Serializer serializer, TypeGuard guard, st
     }
 
     private string? FindLoss<T>(T item, byte[] payload) =>
-        _check.FindLoss(item, payload, [], _ => Deserialize<T>(payload), copy => _events.SerializeToArray(copy));
+        _check.FindLoss(item, payload, [], _ => Deserialize<T>(payload), copy => Write(_events, copy));
 
     /// <summary>Orleans' own entries describe the current call chain.</summary>
     private static bool IsApplicationKey(string key) => key is not (['#', ..] or "traceparent" or "tracestate");
 
-    private static T Read<T>(Serializer<T> reader, ReadOnlyMemory<byte> bytes)
+    private static byte[] Write<T>(Serializer<T> writer, T value)
+    {
+        ScratchWriter scratch = ScratchWriter.Take();
+        try
+        {
+            OrleansNesting.Write(writer, value, scratch);
+            return scratch.Memory.ToArray();
+        }
+        finally
+        {
+            scratch.Return();
+        }
+    }
+
+    private T Read<T>(Serializer<T> reader, ReadOnlyMemory<byte> bytes)
     {
         try
         {
-            return reader.Deserialize(bytes.Span)!;
+            return OrleansNesting.Read(reader, bytes.Span, serializer.SessionPool);
         }
         catch (Exception error)
         {
