@@ -18,8 +18,8 @@ public enum GridEncryption
 }
 
 /// <summary>
-/// Options for encryption and authentication, read from the <c>Security</c> configuration section by silos and clients. Connections use
-/// mutual TLS, so both ends present a certificate.
+/// Options for encryption and authentication, read from the <c>Security</c> configuration section by silos and clients. If an application
+/// has a <c>GridSecurity</c> section, Grid reads only that. Connections use mutual TLS, so both ends present a certificate.
 /// </summary>
 /// <remarks>
 /// To take credentials from memory, set a provider, such as with <see cref="UseTokenProvider"/>. Grid calls it for each new connection, on

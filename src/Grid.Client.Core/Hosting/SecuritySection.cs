@@ -5,6 +5,9 @@ namespace Grid.Client.Hosting;
 /// <summary>Reads <see cref="GridSecurityOptions"/> from configuration, without the binder, which needs reflection.</summary>
 internal static class SecuritySection
 {
+    /// <summary>The section for an application whose <c>Security</c> section has its own keys.</summary>
+    public const string Exclusive = "GridSecurity";
+
     /// <summary>
     /// The keys that identify a <c>Security</c> section as Grid's, since the application may use that name for something else.
     /// </summary>
@@ -15,21 +18,27 @@ internal static class SecuritySection
         nameof(GridSecurityOptions.CredentialsDirectory),
     ];
 
-    /// <summary>Returns whether an application's <c>Security</c> section is meant for Grid.</summary>
+    /// <summary>Returns the only section of an application that can have Grid's security settings.</summary>
+    public static string NameIn(IConfiguration configuration) =>
+        configuration.GetSection(Exclusive).Exists() ? Exclusive : GridSecurityOptions.Section;
+
+    /// <summary>Returns whether the section of <see cref="NameIn"/> is meant for Grid.</summary>
     public static bool IsForGrid(IConfiguration configuration)
     {
+        if (NameIn(configuration) == Exclusive)
+            return true;
         IConfigurationSection section = configuration.GetSection(GridSecurityOptions.Section);
         string? encryption = section[nameof(GridSecurityOptions.Encryption)];
         return encryption is nameof(GridEncryption.Accepted) or nameof(GridEncryption.Used)
             || Switches.Any(key => section[key] is not null);
     }
 
-    /// <summary>Reads the application's <c>Security</c> section if it is meant for Grid.</summary>
+    /// <summary>Reads the application's section if it is meant for Grid.</summary>
     /// <inheritdoc cref="Bind"/>
     public static void Read(IConfiguration? configuration, GridSecurityOptions options)
     {
         if (configuration is not null && IsForGrid(configuration))
-            Bind(configuration.GetSection(GridSecurityOptions.Section), options);
+            Bind(configuration.GetSection(NameIn(configuration)), options);
     }
 
     /// <summary>Sets the options that a section has.</summary>

@@ -29,7 +29,7 @@ internal static class EffectiveSettings
         ClusteringProvider provider = Enum.TryParse(configuration.Root[$"{ClusteringSettings.Section}:{nameof(ClusteringSettings.Provider)}"], ignoreCase: true, out ClusteringProvider named) ? named : default;
         GridOptions defaults = new() { IsEmbedded = configuration.IsApplication };
         GridOptions grid = new SettingsReader(configuration).Read(GridConstants.ConfigurationSection, defaults);
-        foreach (Setting setting in configuration.IsApplication ? OfApplication() : SettingsCatalog.All)
+        foreach (Setting setting in configuration.IsApplication ? OfApplication(configuration) : SettingsCatalog.All)
         {
             bool isOmittedGridSetting = setting.Property.DeclaringType == typeof(GridOptions) && configuration.Omits(setting.Key);
             if (isOmittedGridSetting && setting.Property.GetValue(grid) is var selected && !Equals(selected, setting.Default))
@@ -92,7 +92,10 @@ internal static class EffectiveSettings
         && setting.Name is nameof(GridSecurityOptions.Key) or nameof(GridSecurityOptions.TokenFile)
         && value.Length > 0 && !File.Exists(configuration.Locate(value));
 
-    private static IEnumerable<Setting> OfApplication() => SettingsSection.Of(SiloSection.Section, new EmbeddedSiloSection(), "").Settings
-        .Concat(SettingsCatalog.All.Where(static setting =>
-            setting.Property.DeclaringType == typeof(GridOptions) || setting.Property.DeclaringType == typeof(GridSecurityOptions)));
+    private static IEnumerable<Setting> OfApplication(ServerConfiguration configuration) =>
+    [
+        .. SettingsSection.Of(SiloSection.Section, new EmbeddedSiloSection(), "").Settings,
+        .. SettingsCatalog.All.Where(static setting => setting.Property.DeclaringType == typeof(GridOptions)),
+        .. SettingsSection.Of(SecuritySection.NameIn(configuration.Root), new GridSecurityOptions(), "").Settings,
+    ];
 }

@@ -65,11 +65,11 @@ internal sealed record Safeguard(string Section, string Name, Func<string, Appli
         (EditDistance.IsNear(name, nameof(GridSecurityOptions.Encryption)) && IsRequired(value))
         || (EditDistance.IsNear(name, nameof(GridSecurityOptions.Authority)) && IsCertificate(value));
 
-    /// <summary>Like <see cref="NeedsCertificate"/>, for the full path of a key, and without tolerance for other spellings.</summary>
-    public static bool NeedsCertificateExactly(string path, string value) =>
-        IsSecurityKey(path, nameof(GridSecurityOptions.Encryption))
+    /// <summary>Like <see cref="NeedsCertificate"/>, without tolerance for other spellings.</summary>
+    public static bool NeedsCertificateExactly(string name, string value) =>
+        name.Equals(nameof(GridSecurityOptions.Encryption), StringComparison.OrdinalIgnoreCase)
             ? value.Equals(nameof(GridEncryption.Required), StringComparison.OrdinalIgnoreCase)
-            : IsSecurityKey(path, nameof(GridSecurityOptions.Authority)) && IsCertificate(value);
+            : name.Equals(nameof(GridSecurityOptions.Authority), StringComparison.OrdinalIgnoreCase) && IsCertificate(value);
 
     /// <summary>Returns the setting that keeps the cache profile from evicting the entries of a keyspace.</summary>
     public static Safeguard OfKeyspace(string keyspace) => new(
@@ -79,9 +79,6 @@ internal sealed record Safeguard(string Section, string Name, Func<string, Appli
 
     private static Safeguard OfGrid(string name, Func<string, GridOptions, bool?> asksForMore) =>
         new(GridSection, name, (value, applied) => asksForMore(value, applied.Grid)) { IsDistinctive = true };
-
-    private static bool IsSecurityKey(string path, string name) =>
-        path.Equals($"{SecuritySection}:{name}", StringComparison.OrdinalIgnoreCase);
 
     private static bool? Test(string value, Func<long, bool> test) =>
         long.TryParse(value, CultureInfo.InvariantCulture, out long number) ? test(number) : null;

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Hosting;
 using Microsoft.Extensions.Configuration;
 
 namespace Grid.Silo.Hosting;
@@ -13,9 +14,10 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
 {
     private const int LongNameLength = 9;
     private const string GridSection = GridConstants.ConfigurationSection;
-    private const string SecuritySection = GridSecurityOptions.Section;
+    private const string SharedSecurity = GridSecurityOptions.Section;
+    private const string ExclusiveSecurity = SecuritySection.Exclusive;
 
-    private static readonly string[] Sections = [GridSection, SiloSection.Section, SecuritySection];
+    private static readonly string[] Sections = [GridSection, SiloSection.Section, SharedSecurity, ExclusiveSecurity];
 
     /// <summary>Whether all keys are meant for Grid. An application can have its own keys, even in Grid's sections.</summary>
     public bool OwnsAllKeys { get; init; }
@@ -27,6 +29,11 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
 
     /// <summary>In an application, a short name is more likely to be one of its own keys.</summary>
     private int MinAbbreviationLength => OwnsAllKeys ? 4 : 7;
+
+    /// <summary>The section from which the silo reads its security settings.</summary>
+    private string Security => OwnsAllKeys ? SharedSecurity : SecuritySection.NameIn(configuration);
+
+    private bool OwnsSecurityKeys => OwnsAllKeys || Security == ExclusiveSecurity;
 
     /// <summary>Returns one message that lists those keys, or null if the silo may run. It omits their values.</summary>
     public string? Check(AppliedSettings applied)
@@ -56,7 +63,9 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
         Array.Exists(typeof(GridSecurityOptions).GetProperties(), property => IsSame(property.Name, name));
 
     private static bool IsInOwnSection(string path) => path.Split(':') is [var section, _, ..]
-        && (IsSame(section, SiloSection.Section) || EditDistance.IsNear(section, GridSection));
+        && (IsSame(section, SiloSection.Section) || EditDistance.IsNear(section, GridSection) || IsNearExclusive(section));
+
+    private static bool IsNearExclusive(string section) => EditDistance.IsNear(section, ExclusiveSecurity);
 
     private IEnumerable<Problem> FindProblems(AppliedSettings applied) =>
         from section in configuration.GetChildren()
@@ -69,9 +78,11 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
 
     private Problem? FindProblem(string path, string value, AppliedSettings applied)
     {
-        IEnumerable<Safeguard> candidates = path.Split(':') is [_, _, .. { Length: > 0 } keyspace, _]
-            ? Safeguards.Append(Safeguard.OfKeyspace(string.Join(':', keyspace)))
-            : Safeguards;
+        string[] parts = path.Split(':');
+        string security = Security;
+        IEnumerable<Safeguard> candidates = Safeguards.Select(one => one.Section == SharedSecurity ? one with { Section = security } : one);
+        if (parts is [_, _, .. { Length: > 0 } keyspace, _])
+            candidates = candidates.Append(Safeguard.OfKeyspace(string.Join(':', keyspace)));
         foreach (Safeguard safeguard in candidates)
         {
             if (IsSame(path, safeguard.Key))
@@ -89,17 +100,17 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
 
         if (!applied.LacksEncryption || !AsksForEncryption(path, value))
             return null;
-        return OwnsAllKeys || Safeguard.NeedsCertificateExactly(path, value)
-            ? new($"{path} is set, but nothing is encrypted. Set Security:Certificate, or set Security:AllowInsecure to true.")
-            : new($"Grid ignores {path}, and nothing is encrypted. If it is meant for Grid, set Security:Certificate.", IsFatal: false);
+        return OwnsSecurityKeys || (parts is [_, var name] && Safeguard.NeedsCertificateExactly(name, value))
+            ? new($"{path} is set, but nothing is encrypted. Set {security}:Certificate, or set {security}:AllowInsecure to true.")
+            : new($"Grid ignores {path}, and nothing is encrypted. If it is meant for Grid, set {security}:Certificate.", IsFatal: false);
     }
 
     private bool AsksForEncryption(string path, string value)
     {
-        if (path.Split(':') is not [var section, var name, ..] || !IsSame(section, SecuritySection))
+        if (path.Split(':') is not [var section, var name, ..] || !IsSame(section, Security))
             return false;
         return Safeguard.NeedsCertificate(name, value)
-            || (OwnsAllKeys && (IsSame(name, nameof(GridSecurityOptions.Key)) || !IsSecuritySetting(name)));
+            || (OwnsSecurityKeys && (IsSame(name, nameof(GridSecurityOptions.Key)) || !IsSecuritySetting(name)));
     }
 
     private bool Resembles(string path, Safeguard safeguard)
@@ -115,6 +126,7 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
     private bool CanBeSection(string section, Safeguard safeguard) =>
         EditDistance.IsNear(section, safeguard.Section)
         || IsSame(section, $"{GridSection}:{safeguard.Section}")
+        || (safeguard.Section == Security && (IsSame(section, SharedSecurity) || IsNearExclusive(section)))
         || (safeguard.IsDistinctive && (OwnsAllKeys || IsSame(section, GridSection) || IsSame(section, SiloSection.Section)));
 
     private bool CanBeName(string name, Safeguard safeguard)
@@ -122,7 +134,7 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
         string correct = safeguard.Name;
 
         // Many applications have a Security section with keys such as CertificatePath and Administrators.
-        if (safeguard.Section == SecuritySection && (!OwnsAllKeys || IsSecuritySetting(name)))
+        if (safeguard.Section == Security && (!OwnsAllKeys || IsSecuritySetting(name)))
             return EditDistance.IsNear(name, correct) && !IsSame(name, "Administrators");
         bool isAbbreviated = name.Length >= MinAbbreviationLength && correct.StartsWith(name, StringComparison.OrdinalIgnoreCase);
         bool isExtended = name.StartsWith(correct, StringComparison.OrdinalIgnoreCase);

@@ -107,18 +107,19 @@ internal static class ApplicationSettings
         SettingsReader reader = new(configuration);
         GridSecurityOptions security = new();
         string[] known = [.. typeof(GridSecurityOptions).GetProperties().Select(static property => property.Name)];
-        IConfigurationSection[] entries = [.. configuration.Root.GetSection(GridSecurityOptions.Section).GetChildren()];
+        string section = SecuritySection.NameIn(configuration.Root);
+        IConfigurationSection[] entries = [.. configuration.Root.GetSection(section).GetChildren()];
 
         // An application can keep its own keys in a section of this name, so only a likely misspelling is reported.
         foreach (IConfigurationSection entry in entries.Where(entry => !known.Contains(entry.Key, StringComparer.OrdinalIgnoreCase)))
         {
             if (Spelling.Nearest(entry.Key, known) is { } near)
-                warnings.Add($"{entry.Path} is not a Grid setting. Did you mean {GridSecurityOptions.Section}:{near}?");
+                warnings.Add($"{entry.Path} is not a Grid setting. Did you mean {section}:{near}?");
         }
 
         if (!SecuritySection.IsForGrid(configuration.Root))
             return security;
-        reader.Read(GridSecurityOptions.Section, security);
+        reader.Read(section, security);
         errors.AddRange(reader.Errors);
         ServerSettings.CheckSecurity(errors, warnings, security, configuration);
         return security;

@@ -7,6 +7,7 @@ using Grid.Silo;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Storage;
 using Xunit;
@@ -29,6 +30,8 @@ public sealed class SafeguardTests
     [InlineData("Grid:Replicas=1 Grid:Replikas=2", "Grid:Replicas")]
     [InlineData("Grid:Profile=Cache Grid:Keyspaces:carts:Evictoin=None", "carts:Eviction")]
     [InlineData("Grid:Security:Certificate=silo.crt", "Security:Certificate")]
+    [InlineData("GridSecurty:Certificate=silo.crt", "Security:Certificate")]
+    [InlineData("GridSecurity:Certficate=silo.crt", "Security:Certificate")]
     [InlineData("Security:Encryption=Required", "nothing is encrypted")]
     [InlineData("Security:Authority=ca.crt", "nothing is encrypted")]
     public async Task No_host_starts_with_a_safeguard_that_has_no_effect(string settings, string reason)
@@ -59,6 +62,23 @@ public sealed class SafeguardTests
         "Grid:Profiler=true Grid:Zone=north Grid:Replica=eu Grid:Export:DataDirectory=out " +
         "DataDirectory=files Security:Authority=https://login.example Security:Encryption=AES Security:Key=secret " +
         "Security:CertificatePath=web.pfx Security:Administrators=anna Security:AdministratorPassword=secret"));
+
+    [Fact]
+    public async Task With_a_GridSecurity_section_every_key_of_Security_belongs_to_the_application()
+    {
+        ConcurrentQueue<string> log = new();
+        string[] own =
+            ["Security:Certificate=web.pfx", "Security:Key=signing-secret", "Security:User=anna", "Security:Encryption=Required"];
+        IHost host = EmbeddedHost.BuildSilo(
+            log, ["Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=2", "GridSecurity:TokenAudience=shop", .. own]);
+        GridSecurityOptions security = host.Services.GetRequiredService<IOptions<GridSecurityOptions>>().Value;
+
+        await AssertServesAsync(host);
+
+        Assert.Equivalent(new GridSecurityOptions { TokenAudience = "shop" }, security);
+        Assert.Single(log, static line => line.StartsWith("Grid ignores Security:Certificate", StringComparison.Ordinal));
+        Assert.DoesNotContain(log, static line => line.Contains("signing-secret", StringComparison.Ordinal));
+    }
 
     [Fact]
     public async Task A_near_miss_outside_the_sections_of_Grid_only_causes_a_warning()
