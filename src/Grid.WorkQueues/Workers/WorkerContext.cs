@@ -7,6 +7,11 @@ namespace Grid.WorkQueues.Workers;
 /// <summary>The services that the parts of one worker share.</summary>
 internal sealed record WorkerContext(QueueStore Store, WorkerOptions Options, QueueTelemetry Telemetry, ILogger Logger)
 {
+    private static readonly TimeSpan LogPeriod = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _lock = new();
+    private (long At, Type Kind)? _logged;
+
     public TimeProvider Time => Store.Time;
 
     public TimeSpan RenewalInterval => Options.VisibilityTimeout / 3;
@@ -16,8 +21,21 @@ internal sealed record WorkerContext(QueueStore Store, WorkerOptions Options, Qu
     {
         if (token.IsCancellationRequested)
             return;
-        Logger.CallFailed(error, Store.Name);
+        if (IsWorthLogging(error))
+            Logger.CallFailed(error, Store.Name);
         TimeSpan delay = TimeSpan.FromMilliseconds(Math.Min(1000, RenewalInterval.TotalMilliseconds / 3));
         await Task.Delay(delay, Time, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>In an outage, every retry of each part of the worker fails in the same way.</summary>
+    private bool IsWorthLogging(Exception error)
+    {
+        lock (_lock)
+        {
+            if (_logged is { } last && last.Kind == error.GetType() && Time.GetElapsedTime(last.At) < LogPeriod)
+                return false;
+            _logged = (Time.GetTimestamp(), error.GetType());
+            return true;
+        }
     }
 }
