@@ -22,7 +22,11 @@ public sealed partial class PackagesTests
     private static readonly string CatalogProgram = $$"""
         using System.Diagnostics;
         using System.Text.Json.Serialization;
+        using Grid.Caching;
         using Grid.Client;
+        using Grid.WorkQueues;
+        using Microsoft.Extensions.Caching.Distributed;
+        using Microsoft.Extensions.Caching.Hybrid;
         using Microsoft.Extensions.DependencyInjection;
         using Microsoft.Extensions.Hosting;
         using Microsoft.Extensions.Options;
@@ -33,8 +37,10 @@ public sealed partial class PackagesTests
             options.JsonContext = StoredTypes.Default;
             options.Timeout = options.ConnectTimeout = TimeSpan.FromMinutes(2);
         });
+        builder.Services.AddGridDistributedCache().AddGridHybridCache();
         using IHost host = builder.Build();
         await host.StartAsync();
+        await UseCachesAndJobsAsync();
         await using GridConnection reader = await GridConnection.OpenAsync(
             new GridClientOptions { ConnectionString = builder.Configuration["ConnectionStrings:grid"], Timeout = TimeSpan.FromMinutes(2) },
             host.Services.GetRequiredService<IOptions<GridSecurityOptions>>().Value);
@@ -47,6 +53,24 @@ public sealed partial class PackagesTests
         await host.StopAsync();
 
         long Now() => (long)clock.Elapsed.TotalMicroseconds;
+
+        async Task UseCachesAndJobsAsync()
+        {
+            IDistributedCache distributed = host.Services.GetRequiredService<IDistributedCache>();
+            HybridCache hybrid = host.Services.GetRequiredService<HybridCache>();
+            WorkQueue<Product> jobs = host.Services.GetRequiredService<IGrid>().GetWorkQueue<Product>("prices");
+            await distributed.SetStringAsync("tea", "green");
+            await hybrid.SetAsync(await distributed.GetStringAsync("tea") ?? "", "leaves");
+            string cached = await hybrid.GetOrCreateAsync("green", _ => new ValueTask<string>(""));
+            await jobs.EnqueueAsync(new Product(cached.Length));
+            TaskCompletionSource<Product> handled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            using CancellationTokenSource done = new();
+            Task worker = jobs.RunWorkerAsync((job, _) => Task.FromResult(handled.TrySetResult(job.Value)), stoppingToken: done.Token);
+            if (await handled.Task != new Product(6))
+                throw new InvalidOperationException("A cache or the queue has lost a value.");
+            await done.CancelAsync();
+            await worker;
+        }
 
         async Task WriteAsync(IKeyspace<int, Product> catalog)
         {
@@ -78,18 +102,43 @@ public sealed partial class PackagesTests
 
     private const string OlderOrleansProgram = """
         using Grid.Client;
+        using Grid.EntityFrameworkCore;
+        using Microsoft.EntityFrameworkCore;
         using Microsoft.Extensions.DependencyInjection;
         using Microsoft.Extensions.Hosting;
 
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { Args = args });
         builder.UseOrleans(silo => silo.UseLocalhostClustering(int.Parse(builder.Configuration["SiloPort"]!), gatewayPort: 0));
         builder.AddGridClient(options => options.Timeout = options.ConnectTimeout = TimeSpan.FromMinutes(2));
+        builder.Services.AddDbContext<ShopContext>(options => options.UseSqlite("Data Source=shop.db"));
+        builder.Services.AddGridEntityCache<ShopContext>(cache => cache.IncludedTypes.Add(typeof(Product)));
         using IHost host = builder.Build();
         await host.StartAsync();
+        ShopContext shop = host.Services.CreateScope().ServiceProvider.GetRequiredService<ShopContext>();
+        await shop.Database.EnsureCreatedAsync();
+        await shop.Database.ExecuteSqlRawAsync("INSERT INTO Products VALUES (1, 'Tea')");
+
+        // A lookup that misses the cache reads the database, and fills the cache.
+        IKeyspace rows = host.Services.GetRequiredService<IGrid>().GetKeyspace("entity-cache");
+        for (int attempt = 0; attempt < 600 && !await rows.ScanAsync().AnyAsync(row => row.Value.Span.IndexOf("Tea"u8) >= 0); attempt++)
+        {
+            await shop.Products.FindCachedAsync(1);
+            shop.ChangeTracker.Clear();
+            await Task.Delay(100);
+        }
+
+        Console.WriteLine($"Cached: {await rows.ScanAsync().AnyAsync(row => row.Value.Span.IndexOf("Tea"u8) >= 0)}");
         long visits = await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IPageGrain>("home").VisitAsync();
         string? version = System.Diagnostics.FileVersionInfo.GetVersionInfo(typeof(IGrainFactory).Assembly.Location).ProductVersion;
         Console.WriteLine($"Visit {visits} on Orleans {version}");
         await host.StopAsync();
+
+        public sealed record Product(int Id, string Name);
+
+        public sealed class ShopContext(DbContextOptions<ShopContext> options) : DbContext(options)
+        {
+            public DbSet<Product> Products => Set<Product>();
+        }
 
         public interface IPageGrain : IGrainWithStringKey
         {
@@ -124,13 +173,15 @@ public sealed partial class PackagesTests
     public async Task An_application_on_an_older_Orleans_uses_Grid_beside_its_own_cluster()
     {
         const string Orleans = """<PackageReference Include="Microsoft.Orleans.Server" Version="[10.2.2]" />""";
-        string program = await PublishAsync("older-orleans", CoreReference() + Orleans, OlderOrleansProgram);
+        const string Sqlite = """<PackageReference Include="Microsoft.EntityFrameworkCore.Sqlite" Version="11.0.1" />""";
+        string program = await PublishAsync("older-orleans", ReferenceTo("Grid.EntityFrameworkCore") + Sqlite + Orleans, OlderOrleansProgram);
         IHost silo = await EmbeddedHost.StartSiloAsync();
         try
         {
             string output = await workshop.RunAsync(
                 workshop.Folder("older-orleans"), program, $"--SiloPort={Ports.Free(1)[0]}", $"--ConnectionStrings:grid={EmbeddedHost.GatewayOf(silo)}");
 
+            Assert.Contains("Cached: True", output, StringComparison.Ordinal);
             Assert.Contains("Visit 1 on Orleans 10.2.", output, StringComparison.Ordinal);
             Assert.Equal(1, (await EmbeddedHost.GridOf(silo).GetKeyspace<string, long>("visits").GetAsync("home", cancellationToken: Token)).Value);
         }
@@ -146,9 +197,10 @@ public sealed partial class PackagesTests
         // The compiler links with gcc, and this package brings the C library's files.
         Tool.Need("g++");
         const string Hosting = """<PackageReference Include="Microsoft.Extensions.Hosting" Version="11.0.1" />""";
-        string program = await PublishAsync("native", CoreReference() + Hosting, CatalogProgram, "-p:PublishAot=true");
+        string references = ReferenceTo("Grid.Caching") + ReferenceTo("Grid.WorkQueues") + Hosting;
+        string program = await PublishAsync("native", references, CatalogProgram, "-p:PublishAot=true");
         await using SecureCluster cluster = await SecureCluster.StartAsync("--Grid:ShardCount=6");
-        await cluster.AddUserAsync("shop", "secret", "catalog=data");
+        await cluster.AddUserAsync("shop", "secret", "*=data");
         await cluster.Admin.Grid.ConfigureKeyspaceAsync("catalog", new KeyspaceSettings { LeasedCache = true }, Token);
         Dictionary<string, string?> settings = cluster.ClientSettings("shop", "secret");
         settings["ConnectionStrings:grid"] = $"{cluster.Hosts[0]}:{cluster.GatewayPort}";
@@ -193,6 +245,6 @@ public sealed partial class PackagesTests
         ReturnUs = long.Parse(call[4], CultureInfo.InvariantCulture),
     };
 
-    private string CoreReference() =>
-        $"""<PackageReference Include="Grid.Client.Core" Version="{Text(Metadata(PackageOf("Grid.Client.Core")), "version")}" />""";
+    private string ReferenceTo(string package) =>
+        $"""<PackageReference Include="{package}" Version="{Text(Metadata(PackageOf(package)), "version")}" />""";
 }
