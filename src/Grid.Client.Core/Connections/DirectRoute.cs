@@ -9,6 +9,8 @@ namespace Grid.Client.Connections;
 /// <param name="connections">The connection of each lane.</param>
 internal sealed class DirectRoute(RequestConnection[] connections) : ISiloRoute
 {
+    private readonly Lanes _lanes = new(connections.Length);
+
     public bool CanSendInline(int shard) => Of(shard).IsOpen;
 
     public IReadChannel? FindReadChannel(int shard) => FindOpenConnection(shard);
@@ -18,5 +20,5 @@ internal sealed class DirectRoute(RequestConnection[] connections) : ISiloRoute
     public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline) =>
         Of(shard).TrySend(shard, request, receiver, inline);
 
-    private RequestConnection Of(int shard) => connections[(uint)shard % (uint)connections.Length];
+    private RequestConnection Of(int shard) => connections[_lanes.Of(shard)];
 }

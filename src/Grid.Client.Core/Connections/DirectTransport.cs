@@ -3,6 +3,7 @@ using Grid.Client.Compatibility;
 using Grid.Client.Contracts;
 using Grid.Client.Control;
 using Grid.Client.Routes;
+using Grid.Client.Security;
 using Grid.Formats.Buffers;
 using Grid.Transport;
 using Microsoft.Extensions.Logging;
@@ -44,6 +45,7 @@ internal sealed partial class DirectTransport : IGridTransport, IShardTransport
     private volatile Exception? _refusal;
     private volatile Exception? _failure;
     private volatile bool _isStale;
+    private volatile bool _hasConnected;
     private int _events;
     private int _losses;
     private int _isStarted;
@@ -54,7 +56,6 @@ internal sealed partial class DirectTransport : IGridTransport, IShardTransport
     private SiloEntry[] _wanted = [];
     private long _surveyedAt;
     private bool _needsSurvey = true;
-    private bool _hasConnected;
     private string? _logged;
 
     /// <param name="target">The cluster.</param>
@@ -89,7 +90,7 @@ internal sealed partial class DirectTransport : IGridTransport, IShardTransport
     }
 
     /// <summary>Waits until the client has routes, and returns a connection for control calls. The first call starts the search.</summary>
-    /// <exception cref="GridUnavailableException">No silo responded in time.</exception>
+    /// <exception cref="GridUnavailableException">No silo responded in time, or a certificate was rejected.</exception>
     /// <exception cref="GridException">The silos refuse the client.</exception>
     /// <exception cref="OptionsValidationException">A certificate cannot be used.</exception>
     public Task<ControlChannel> ConnectAsync(TimeSpan timeout, CancellationToken cancellation) =>
@@ -137,7 +138,7 @@ internal sealed partial class DirectTransport : IGridTransport, IShardTransport
             if (_refusal is { } refusal)
                 throw ToError(refusal, isQuery && !untilFailure);
             TimeSpan rest = timeout - Stopwatch.GetElapsedTime(began);
-            if (rest <= TimeSpan.Zero || (untilFailure && HasFailedEverywhere()))
+            if (rest <= TimeSpan.Zero || (untilFailure && HasFailedEverywhere()) || (!isQuery && HasWrongCertificate()))
                 throw Missing(isQuery ? null : timeout);
             await stepped.WaitAsync(rest, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
@@ -152,6 +153,10 @@ internal sealed partial class DirectTransport : IGridTransport, IShardTransport
     };
 
     private bool HasFailedEverywhere() => _search.FindFailure(out bool isFinal) is not (null or GridException) && isFinal;
+
+    /// <summary>Once the settings have worked, a rejected certificate is an outage, which its renewal ends.</summary>
+    private bool HasWrongCertificate() =>
+        !_hasConnected && _search.FindFailure(out bool isFinal) is CertificateProblemException && isFinal;
 
     private GridUnavailableException Missing(TimeSpan? waited)
     {

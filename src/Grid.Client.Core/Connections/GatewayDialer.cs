@@ -24,9 +24,6 @@ internal interface IGatewayDialer
     Task<RequestConnection> ConnectToSiloAsync(IPEndPoint address, string silo, int? lane, CancellationToken cancellation);
 }
 
-/// <summary>A silo has rejected the client's certificate, or the reverse. It is not permanent, because certificates are reloaded.</summary>
-internal sealed class CertificateProblemException(string clause) : IOException(clause);
-
 /// <summary>Opens TCP connections, with TLS, the login, the handshake and the checks of the silo's cluster. Thread-safe.</summary>
 internal sealed class GatewayDialer(ClusterTarget target, ClusterSecurity security, IWorkQueue work, TimeProvider time) : IGatewayDialer
 {
@@ -51,8 +48,8 @@ internal sealed class GatewayDialer(ClusterTarget target, ClusterSecurity securi
         {
             return await OpenAsync(socket, silo: null, lane: null, AdmitAsync, cancellation).ConfigureAwait(false);
         }
-        catch (Exception fault) when (fault is IOException or SocketException or OperationCanceledException
-            && security.Connects && !hasResponded && !cancellation.IsCancellationRequested)
+        catch (Exception fault) when (fault is (IOException or SocketException or OperationCanceledException)
+            and not CertificateProblemException && security.Connects && !hasResponded && !cancellation.IsCancellationRequested)
         {
             if (await FindCertificateProblemAsync(address).ConfigureAwait(false) is { } problem)
                 throw new CertificateProblemException(problem);
@@ -62,7 +59,7 @@ internal sealed class GatewayDialer(ClusterTarget target, ClusterSecurity securi
         Task AdmitAsync(ClusterIdentity identity)
         {
             hasResponded = true;
-            return target.Choice.AdmitAsync(address, identity, listed);
+            return target.Choice.AdmitAsync(address, identity, listed, cancellation);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Client.Control;
+using Grid.Client.Security;
 using Grid.Formats;
 using Grid.Transport.Connections;
 using Microsoft.Extensions.Options;
@@ -90,6 +91,19 @@ internal sealed class SiloSearch(
                 return failure;
             bool isRepeated = _seeds.Values.Any(seed => seed.Failure == failure && seed.Failures >= AttemptsUntilRefusal);
             return failure is GridException && isRepeated && isFinal ? failure : null;
+        }
+    }
+
+    /// <summary>Whether no attempt to connect is in progress.</summary>
+    public bool IsIdle
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _resolving.IsCompleted && _balancing.IsCompleted
+                    && _seeds.Values.Concat(_silos.Values).All(static attempts => attempts.InFlight == 0);
+            }
         }
     }
 

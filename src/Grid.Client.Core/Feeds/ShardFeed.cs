@@ -176,7 +176,8 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         // Retry after any transport failure. Readers learn of a long outage through silence notifications.
         if (!call.IsCompletedSuccessfully)
         {
-            _ = call.Exception;
+            if (call.Exception?.InnerException is GridAccessDeniedException { IsPermanent: true } rejectedLogin)
+                Fail(asking, rejectedLogin);
             return false;
         }
 

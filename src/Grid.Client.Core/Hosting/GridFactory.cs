@@ -109,7 +109,7 @@ internal static partial class GridFactory
     }
 
     [LoggerMessage(EventId = 1208, Level = LogLevel.Warning,
-        Message = "The grid is unavailable; caches bypass it until the client has reconnected. {Cause}")]
+        Message = "The grid is unavailable; calls fail at once until the client has reconnected. {Cause}")]
     private static partial void LogUnavailable(ILogger logger, string cause);
 
     [LoggerMessage(EventId = 1209, Level = LogLevel.Information, Message = "The grid is available again")]

@@ -47,10 +47,11 @@ internal sealed partial class ClusterChoice(RequiredInstallation? required, ILog
 
     /// <summary>Admits a connection. A starting client connects to all gateways at once, so their handshakes wait for each other.</summary>
     /// <inheritdoc cref="TryAdmit"/>
-    public async Task AdmitAsync(EndPoint? gateway, ClusterIdentity identity, Func<IEnumerable<IPEndPoint>> listed)
+    public async Task AdmitAsync(
+        EndPoint? gateway, ClusterIdentity identity, Func<IEnumerable<IPEndPoint>> listed, CancellationToken cancellation)
     {
         while (!TryAdmit(gateway, identity, listed()))
-            await Task.Delay(PollPeriod).ConfigureAwait(false);
+            await Task.Delay(PollPeriod, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Admits a connection to an address that a silo has reported. Such a connection never changes the cluster.</summary>

@@ -147,10 +147,11 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
                 throw;
 
             // No inner exception: callers report the innermost message, which would not give the reason.
-            throw new IOException(refusal is null
-                ? $"the TLS handshake with {other} failed ({failure.Message.TrimEnd('.')}): the peer does not use TLS, or it rejected " +
-                    "this process's certificate and logged the reason"
-                : $"{other} was rejected: {refusal}");
+            if (refusal is not null)
+                throw new CertificateProblemException($"{other} was rejected: {refusal}");
+            throw new IOException(
+                $"the TLS handshake with {other} failed ({failure.Message.TrimEnd('.')}): the peer does not use TLS, or it rejected " +
+                "this process's certificate and logged the reason");
         }
     }
 

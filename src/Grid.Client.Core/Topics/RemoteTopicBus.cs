@@ -81,8 +81,7 @@ internal sealed class RemoteTopicBus(Func<Task<IRemoteTopicSession>> newSession,
         {
             _isDisposed = true;
             ObjectDisposedException disposed = new(nameof(IGrid));
-            foreach (Subscription subscription in _byId.Values.ToArray())
-                Close(subscription.Id, disposed);
+            CloseAll(disposed);
             while (_queue.First is { } first)
                 Fail(Dequeue(first), disposed);
             if (_session is { } session)
@@ -197,7 +196,7 @@ internal sealed class RemoteTopicBus(Func<Task<IRemoteTopicSession>> newSession,
         }
     }
 
-    /// <summary>Fails the requests that have waited too long for a session, or all of them if the client has no access.</summary>
+    /// <summary>Fails the requests that have waited too long for a session. A denial ends all requests and subscriptions.</summary>
     private void FailExpired(Exception cause)
     {
         lock (_lock)
@@ -205,6 +204,8 @@ internal sealed class RemoteTopicBus(Func<Task<IRemoteTopicSession>> newSession,
             _openFailure = cause;
             while (_queue.First is { } first && (cause is GridAccessDeniedException || IsLate(first.Value)))
                 Fail(Dequeue(first), cause as GridAccessDeniedException ?? (Exception)Unavailable(cause));
+            if (cause is GridAccessDeniedException)
+                CloseAll(cause);
         }
     }
 
@@ -346,6 +347,8 @@ internal sealed class RemoteTopicBus(Func<Task<IRemoteTopicSession>> newSession,
         for (LinkedListNode<Request>? node = _queue.First; node is not null; node = node.Next)
             yield return node;
     }
+
+    private void CloseAll(Exception reason) => Array.ForEach([.. _byId.Keys], id => Close(id, reason));
 
     private void Close(long id, Exception reason)
     {

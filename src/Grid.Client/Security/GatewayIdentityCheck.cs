@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -36,8 +37,8 @@ internal static class GatewayIdentityCheck
             if (!choice.TryAdmit(context.RemoteEndPoint, identity, listed: null))
             {
                 IList<Uri> gateways = await services.GetRequiredService<IGatewayListProvider>().GetGateways().ConfigureAwait(false);
-                await choice.AdmitAsync(context.RemoteEndPoint, identity, () => gateways.Select(static uri => uri.ToIPEndPoint()!))
-                    .ConfigureAwait(false);
+                IEnumerable<IPEndPoint> listed = gateways.Select(static uri => uri.ToIPEndPoint()!);
+                await choice.AdmitAsync(context.RemoteEndPoint, identity, () => listed, context.ConnectionClosed).ConfigureAwait(false);
             }
 
             isAdmitted = true;

@@ -4,8 +4,10 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Security;
+using Grid.Cluster.Tests.Server;
 using Grid.Silo.Requests;
 using Grid.Silo.Topics;
+using Grid.Testing;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.WorkQueues;
@@ -70,6 +72,41 @@ public sealed class GridConnectionTests(EmbeddedSilo silo) : IClassFixture<Embed
     }
 
     [Fact]
+    public async Task A_disagreement_about_TLS_fails_without_waiting_for_the_timeout()
+    {
+        using TemporaryDirectory home = new();
+        TestAuthority ours = new(home.Sub("ours"));
+        TestAuthority others = new(home.Sub("others"), "others");
+        IHost secure = await EmbeddedHost.StartSiloAsync($"Security:Certificate={ours.Issue("silo")}", $"Security:Authority={ours.Root}");
+        string gateway = $"{EmbeddedHost.GatewayOf(secure)}";
+        string own = ours.Issue("shop", isSilo: false);
+
+        await AssertRefusedAsync(gateway, others.Issue("shop"), ours.Root, "rejects this client's certificate");
+        await AssertRefusedAsync(gateway, others.Issue("shop"), others.Root, "was rejected: its certificate 'CN=silo'");
+        await AssertRefusedAsync($"127.0.0.1:{EmbeddedHost.EndpointsOf(secure).SiloPort}", own, ours.Root, "the gateway port");
+        await AssertRefusedAsync(Shop, own, ours.Root, "does not use TLS. Give it a certificate");
+        await EmbeddedHost.StopAsync(secure);
+
+        static async Task AssertRefusedAsync(string address, string certificate, string authority, string cause)
+        {
+            GridClientOptions options = new() { ConnectionString = address, ConnectTimeout = TimeSpan.FromHours(1) };
+            Task opening = GridConnection.OpenAsync(options, new() { Certificate = certificate, Authority = authority }, null, Token);
+            GridException refusal = await Assert.ThrowsAsync<GridUnavailableException>(() => opening.WaitAsync(Until.Limit, Token));
+            Assert.Contains(cause, refusal.Message, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task A_client_that_polls_for_replies_receives_them()
+    {
+        GridClientOptions options = new() { ConnectionString = Shop, PollForReplies = true };
+        UseCoreWithLongTimeouts(options);
+        await using GridConnection grid = await GridConnection.OpenAsync(options, cancellationToken: Token);
+
+        Assert.Equal(1, await grid.GetKeyspace<string, long>("polled").IncrementAsync("visits", cancellationToken: Token));
+    }
+
+    [Fact]
     public async Task One_address_is_enough_and_a_changed_password_is_reported_as_that()
     {
         string[] settings = ["Grid:Replicas=1", "Grid:RebalanceDelayMs=500", "Security:Administrator=boss",
@@ -97,6 +134,10 @@ public sealed class GridConnectionTests(EmbeddedSilo silo) : IClassFixture<Embed
         await EmbeddedHost.StopAsync(second);
         Assert.Equal(2, await bank.IncrementAsync("visits", cancellationToken: Token));
 
+        IGrid banking = host.Services.GetRequiredKeyedService<IGrid>("bank");
+        Task listening = (await banking.GetTopic<string>("news").SubscribeAsync(Token)).ToListAsync(Token).AsTask();
+        WatchOptions fromNow = new() { Position = await bank.GetPositionAsync(cancellationToken: Token) };
+        Task watching = bank.WatchAsync(fromNow, Token).ToListAsync(Token).AsTask();
         UserRecord changed = new() { Name = "boss", Password = CheapHash.Of("new"), Grants = ["*=all"] };
         Assert.Null(
             (await first.Services.GetRequiredService<IGrainFactory>().GetGrain<IUserGrain>(0).SetUserAsync(changed, isNew: false)).Problem);
@@ -104,6 +145,8 @@ public sealed class GridConnectionTests(EmbeddedSilo silo) : IClassFixture<Embed
         await Until.AnswersAsync("a write fails", async () =>
             (failure = await Record.ExceptionAsync(async () => await bank.IncrementAsync("visits", cancellationToken: Token))) is not null);
         Assert.Contains("rejected user 'boss'", Assert.IsType<GridAccessDeniedException>(failure).Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<GridAccessDeniedException>(() => listening.WaitAsync(Until.Limit, Token));
+        await Assert.ThrowsAsync<GridAccessDeniedException>(() => watching.WaitAsync(Until.Limit, Token));
         await host.StopAsync(CancellationToken.None);
         await EmbeddedHost.StopAsync(first);
     }

@@ -96,10 +96,10 @@ public sealed class DirectTransportTests : IGatewayDialer, IDisposable
         {
             search.Step(Describe("1"), Silos);
             time.Advance(TimeSpan.FromSeconds(1));
-            await Task.Yield();
+            await UntilAsync("the attempts have ended", () => search.IsIdle);
         }
 
-        Assert.InRange(_attempts - before, 0, 150);
+        Assert.InRange(_attempts - before, 20, 150);
     }
 
     [Fact]

@@ -152,10 +152,23 @@ public sealed class CertificateChainTests : IDisposable
         for (int attempt = 0; attempt < 2; attempt++)
         {
             using TcpClient inbound = await listener.AcceptTcpClientAsync(Token);
-            await Assert.ThrowsAsync<IOException>(() => silo.AcceptAsync(inbound.GetStream(), null, isSilo: false));
+            await Assert.ThrowsAnyAsync<IOException>(() => silo.AcceptAsync(inbound.GetStream(), null, isSilo: false));
         }
 
         Assert.Contains(problem, await probe, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_proxy_without_a_silo_is_no_certificate_problem()
+    {
+        ClusterSecurity client = Of(_grid.Issue("shop"), _grid.Root);
+        using TcpListener proxy = new(IPAddress.Loopback, 0);
+        proxy.Start();
+        Task<string?> probe = CertificateProbe.FindProblemAsync(client, [(IPEndPoint)proxy.LocalEndpoint], Timeout.InfiniteTimeSpan, Token);
+        for (int attempt = 0; attempt < 2; attempt++)
+            (await proxy.AcceptTcpClientAsync(Token)).Dispose();
+
+        Assert.Null(await probe);
     }
 
     [Theory]

@@ -55,7 +55,7 @@ public sealed class HandshakeTests : IDisposable
         ClusterSecurity silo = Of(_authority.Issue("silo"), name: "silo");
         await using SslStream foreign = new(theirs, leaveInnerStreamOpen: false, static (_, certificate, _, _) => certificate is not null);
         Task coming = foreign.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = "silo", ClientCertificateContext = what == "none" ? null : Context(Make(what)) }, Ending);
-        IOException refusal = await Assert.ThrowsAsync<IOException>(() => silo.AcceptAsync(ours, new IPEndPoint(IPAddress.Parse("10.0.0.7"), 1), isSilo: true));
+        IOException refusal = await Assert.ThrowsAnyAsync<IOException>(() => silo.AcceptAsync(ours, new IPEndPoint(IPAddress.Parse("10.0.0.7"), 1), isSilo: true));
         await coming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         Assert.Contains(expected, refusal.Message, StringComparison.Ordinal);
         Assert.StartsWith("Rejected a connection with 10.0.0.7: it", Assert.Single(_log.Lines), StringComparison.Ordinal);
@@ -72,7 +72,7 @@ public sealed class HandshakeTests : IDisposable
         ClusterSecurity client = Of(_authority.Issue("client", isSilo: false), name: "silo");
         await using SslStream foreign = new(theirs, leaveInnerStreamOpen: false);
         Task taking = foreign.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificateContext = Context(Make(what)) }, Ending);
-        IOException refusal = await Assert.ThrowsAsync<IOException>(() => client.ConnectAsync(ours, "10.0.0.7:30000", Ending));
+        IOException refusal = await Assert.ThrowsAnyAsync<IOException>(() => client.ConnectAsync(ours, "10.0.0.7:30000", Ending));
         await taking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         Assert.Contains(expected, refusal.Message, StringComparison.Ordinal);
         Assert.StartsWith("Rejected a connection with silo 10.0.0.7:30000: its certificate", Assert.Single(_log.Lines), StringComparison.Ordinal);
