@@ -84,7 +84,17 @@ public sealed class GridUnavailableException(string message, Exception? innerExc
 public sealed class GridOverloadedException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>The exception that is thrown when the client cannot authenticate or its user lacks a permission. Nothing was changed.</summary>
-public sealed class GridAccessDeniedException(string message, Exception? innerException = null) : GridException(message, innerException);
+public sealed class GridAccessDeniedException(string message, Exception? innerException = null) : GridException(message, innerException)
+{
+    /// <summary>Whether a shard has rejected an operation of a user who is logged in.</summary>
+    internal bool IsMissingGrant { get; private init; }
+
+    /// <summary>Returns the exception for an action that a shard has rejected, given the quoted grants that allow it.</summary>
+    internal static GridAccessDeniedException ForGrant(string action, string grants, string? keyspace, int? shard) => new(
+        $"This client's user does not have permission to {action}, which needs {grants}. " +
+        "An administrator can grant it with 'grid user grant --add'.")
+    { Keyspace = keyspace, Shard = shard, IsMissingGrant = true };
+}
 
 /// <summary>
 /// The exception that is thrown when settings or an entry were changed by someone else after they were read. The change was not applied.

@@ -57,7 +57,15 @@ public sealed class GridLock
         if (timeout < TimeSpan.Zero && timeout != Timeout.InfiniteTimeSpan)
             throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "The timeout must be zero, positive or Timeout.InfiniteTimeSpan.");
         cancellationToken.ThrowIfCancellationRequested();
-        LockLease? lease = await new LockAcquisition(_table, Name, _lease, timeout).RunAsync(cancellationToken).ConfigureAwait(false);
-        return lease is null ? null : new HeldLock(lease);
+        try
+        {
+            LockLease? lease = await new LockAcquisition(_table, Name, _lease, timeout).RunAsync(cancellationToken).ConfigureAwait(false);
+            return lease is null ? null : new HeldLock(lease);
+        }
+        catch (GridAccessDeniedException denial) when (denial.IsMissingGrant)
+        {
+            // The denial names the keyspace of all locks, and a grant on it would include those of other applications.
+            throw GridAccessDeniedException.ForGrant("use this lock", $"'{LockNames.GrantFor(Name)}'", denial.Keyspace, denial.Shard);
+        }
     }
 }

@@ -9,7 +9,7 @@ public static class GridLockExtensions
 
     /// <summary>Returns the lock with the given name. The call sends no request, and all processes that use a name share one lock.</summary>
     /// <param name="grid">The grid.</param>
-    /// <param name="name">The name of the lock, at most 64 KiB of UTF-8.</param>
+    /// <param name="name">The name of the lock, at most 64 KiB of UTF-8. The user needs the grant <c>lock/NAME=data</c>.</param>
     /// <param name="lease">
     /// The time for which the lock stays held without a renewal, from 1 second to 1 hour; null for 15 seconds. Renewal is automatic, so the
     /// lease determines how long waiters are blocked after a holder dies, and how long an outage a live holder survives.

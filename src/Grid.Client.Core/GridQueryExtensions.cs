@@ -30,7 +30,7 @@ public static class GridQueryExtensions
 
     /// <summary>
     /// Creates an index unless it exists, and waits until it is built. Writes and queries continue meanwhile. It needs any permission on
-    /// the keyspace if the same index exists, and otherwise the permission to administer the cluster.
+    /// the keyspace if the same index exists, and otherwise the permission to administer it.
     /// </summary>
     /// <typeparam name="TKey">The type of the keys.</typeparam>
     /// <typeparam name="TValue">The type of the values.</typeparam>
@@ -63,7 +63,7 @@ public static class GridQueryExtensions
     /// </summary>
     /// <remarks>
     /// A write that gives an entry a new value asks every shard of the keyspace. The method needs any permission on the keyspace if the
-    /// same index exists, and otherwise the permissions to read and scan it and to administer the cluster.
+    /// same index exists, and otherwise the permissions to read, scan and administer it.
     /// </remarks>
     /// <typeparam name="TKey">The type of the keys.</typeparam>
     /// <typeparam name="TValue">The type of the values.</typeparam>
@@ -91,7 +91,7 @@ public static class GridQueryExtensions
             : throw new NotSupportedException($"A unique index cannot have a list, as '{members}' does. Store each element as an entry.");
     }
 
-    /// <summary>Drops an index. It needs the permission to administer the cluster.</summary>
+    /// <summary>Drops an index. It needs the permission to administer the keyspace.</summary>
     /// <typeparam name="TKey">The type of the keys.</typeparam>
     /// <typeparam name="TValue">The type of the values.</typeparam>
     /// <param name="keyspace">The keyspace.</param>

@@ -104,7 +104,10 @@ public interface IGrid
     /// <returns>The settings that are now in effect.</returns>
     /// <exception cref="ArgumentException">The name or a setting is invalid.</exception>
     /// <exception cref="GridConflictException">The settings were changed after they were read.</exception>
-    /// <exception cref="GridAccessDeniedException">The user lacks permission to administer the cluster.</exception>
+    /// <exception cref="GridAccessDeniedException">
+    /// The user lacks the administer permission on the keyspace. Or the user does not administer the cluster, and the settings exceed the
+    /// operator's limits or change the routing. A limit that such a user omits is the operator's.
+    /// </exception>
     /// <exception cref="GridIndeterminateException">The call timed out. It is safe to retry.</exception>
     ValueTask<KeyspaceSettings> ConfigureKeyspaceAsync(string name, KeyspaceSettings? settings, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 }

@@ -48,6 +48,9 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     /// <inheritdoc cref="CommandCall.Principal"/>
     public ulong Principal => _call.Principal;
 
+    /// <inheritdoc cref="CommandHost.RedisKeyspaceOf"/>
+    public string? RedisKeyspace => _call.Host.RedisKeyspaceOf(_call.Principal);
+
     /// <summary>Opens the keys of the current command if they name their keyspaces. Otherwise null.</summary>
     public AcrossCommand? Across { get; set; }
 
@@ -280,7 +283,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
         if (_call.Principal != 0 && (access & ~_call.Host.Permissions(_call.Principal, keyspace)) is not KeyAccess.None and var missing)
         {
             _call.Host.OnDenied(_call.Principal, keyspace, missing);
-            throw new CommandException($"NOPERM This user lacks the permission '{missing}' on keyspace '{keyspace}'");
+            throw new CommandException($"NOPERM This user lacks the grant '{keyspace}={missing.ToGrantText()}'");
         }
 
         if ((access & KeyAccess.Scan) != 0 && transaction.FindBacked(keyspace) is { AllowsScans: false })

@@ -25,6 +25,9 @@ internal sealed record CommandHost
     /// <summary>Returns the permissions of a principal other than 0 on a keyspace.</summary>
     public Func<ulong, string, KeyAccess> Permissions { get; init; } = static (_, _) => KeyAccess.All;
 
+    /// <summary>Returns the keyspace that is a principal's only Redis database, or null.</summary>
+    public Func<ulong, string?> RedisKeyspaceOf { get; init; } = static _ => null;
+
     /// <summary>Reports that a principal lacked permissions on a keyspace.</summary>
     public Action<ulong, string, KeyAccess> OnDenied { get; init; } = static (_, _, _) => { };
 

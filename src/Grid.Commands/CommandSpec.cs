@@ -28,6 +28,14 @@ internal enum KeyAccess
     All = Read | Write | Delete | Scan | View,
 }
 
+/// <summary>Formats <see cref="KeyAccess"/> for errors.</summary>
+internal static class KeyAccessText
+{
+    /// <summary>Returns the permissions as a grant lists them. Any of them implies View, which a grant on a keyspace cannot list.</summary>
+    public static string ToGrantText(this KeyAccess access) => (access == KeyAccess.View ? KeyAccess.Read : access & ~KeyAccess.View)
+        .ToString().Replace(" ", "", StringComparison.Ordinal).ToLowerInvariant();
+}
+
 /// <summary>Describes a command.</summary>
 /// <param name="Name">The name in uppercase.</param>
 /// <param name="Arity">The number of arguments including the name, or its negation if that is the minimum.</param>

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Locks;
 using Microsoft.Extensions.Logging;
 using ZiggyCreatures.Caching.Fusion.Locking.Distributed;
 
@@ -8,13 +9,10 @@ namespace Grid.FusionCache;
 /// <remarks>Thread-safe. Failures are thrown; FusionCache logs them and continues without the lock.</remarks>
 internal sealed class GridDistributedLocker(IGrid grid, TimeSpan? lease) : IFusionCacheDistributedLocker
 {
-    /// <summary>Separates these locks from the application's own.</summary>
-    private const string Prefix = "fusion-cache/";
-
     public async ValueTask<object?> AcquireLockAsync(
         string cacheName, string cacheInstanceId, string operationId, string key, string lockName,
         TimeSpan timeout, ILogger? logger, CancellationToken token) =>
-        await grid.GetLock(Prefix + lockName, lease).TryAcquireAsync(timeout, token).ConfigureAwait(false);
+        await grid.GetLock(LockNames.FusionCachePrefix + lockName, lease).TryAcquireAsync(timeout, token).ConfigureAwait(false);
 
     public object? AcquireLock(
         string cacheName, string cacheInstanceId, string operationId, string key, string lockName,

@@ -43,8 +43,9 @@ internal sealed class CallGate(
     /// </summary>
     /// <param name="call">The call.</param>
     /// <param name="contract">The grain interface that clients use.</param>
-    public Task CheckAsync(IIncomingGrainCallContext call, Type contract) =>
-        IsFree(call) ? InvokeAsync(call, contract, caller: null) : CheckRightAsync(call, contract);
+    /// <param name="runAsUser">Replaces the grain's method for an authorized user, if it must know that user.</param>
+    public Task CheckAsync(IIncomingGrainCallContext call, Type contract, Func<KnownUser, Task>? runAsUser = null) =>
+        IsFree(call) ? InvokeAsync(call, contract, caller: null) : CheckRightAsync(call, contract, runAsUser);
 
     /// <summary>Returns the user of a call to a grain that checks permissions itself, or null if the caller has all permissions.</summary>
     /// <param name="call">The call.</param>
@@ -100,6 +101,15 @@ internal sealed class CallGate(
     public bool MayRead(Caller? caller, ReadOnlySpan<byte> keyspace, GridPermissions needed = GridPermissions.Read) =>
         !callers.Users.HasUsers || (caller is not null && callers.Users.Find(caller.User) is { } user && user.On(keyspace).HasFlag(needed));
 
+    /// <summary>Audits a denial, and returns its exception.</summary>
+    public GridAccessDeniedException Denied(KnownUser user, string what, UserGrant? needed = null)
+    {
+        audit.Denied(user.Name, what);
+        string grant = needed is null ? "" : $", which needs '{needed}'";
+        return new GridAccessDeniedException(
+            $"User '{user.Name}' does not have permission to {what}{grant}. An administrator can grant it with 'grid user grant --add'.");
+    }
+
     /// <summary>Returns whether a call comes from an external client rather than a silo process.</summary>
     internal static bool IsOfClient(IIncomingGrainCallContext call) => OrleansNames.IsExternalClient(call.SourceId);
 
@@ -127,13 +137,20 @@ internal sealed class CallGate(
             batches.Record(user.Name, from, batch);
     }
 
-    private async Task CheckRightAsync(IIncomingGrainCallContext context, Type contract)
+    private async Task CheckRightAsync(IIncomingGrainCallContext context, Type contract, Func<KnownUser, Task>? runAsUser)
     {
         ClientCall call = new(context);
         bool isKnown = call.Contract == contract;
         (Caller caller, KnownUser user) = await FindAsync(context, isKnown && MethodPermissions.IsNextPiece(call));
         Authorize(user, call, isKnown);
-        await InvokeAsync(context, contract, caller);
+        if (runAsUser is null)
+        {
+            await InvokeAsync(context, contract, caller);
+            return;
+        }
+
+        AuditIfDestructive(call, caller.User, caller.Address);
+        await runAsUser(user);
     }
 
     /// <summary>The check that grain calls and control frames share.</summary>
@@ -152,7 +169,7 @@ internal sealed class CallGate(
         if (needed is null || (needed & ~has) != 0)
         {
             string target = keyspace is null ? $"of {call.TargetId.Type}" : $"on keyspace '{keyspace}'";
-            throw Denied(user, $"call {call.MethodName} {target}", needed is { } missing ? new UserGrant(keyspace ?? "*", missing) : null);
+            throw Denied(user, $"call {call.MethodName} {target}", needed is { } missing ? UserGrant.For(keyspace, missing) : null);
         }
 
         if (needed is GridPermissions.Administer)
@@ -197,14 +214,6 @@ internal sealed class CallGate(
     private static GridUnavailableException Unverified(string why) => new($"Could not verify this client's login: {why}. Try again.");
 
     private GridAccessDeniedException DeniedNumber(KnownUser user) => Denied(user, $"use the client number of another user, or more than {Caller.MaxNumbers} numbers on a connection");
-
-    private GridAccessDeniedException Denied(KnownUser user, string what, UserGrant? needed = null)
-    {
-        audit.Denied(user.Name, what);
-        string grant = needed is null ? "" : $", which needs '{needed}'";
-        return new GridAccessDeniedException(
-            $"User '{user.Name}' does not have permission to {what}{grant}. An administrator can grant it with 'grid user grant --add'.");
-    }
 
     /// <summary>Formats a call with its loggable arguments: numbers, silo names, and users with their grants.</summary>
     private static string TextOf(ClientCall call)

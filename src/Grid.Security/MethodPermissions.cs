@@ -18,8 +18,10 @@ internal static class MethodPermissions
     public static string? KeyspaceOf(ClientCall call) => call.MethodName switch
     {
         _ when call.Contract == typeof(IKeyspaceGrain) => call.TargetId.Key.ToString(),
-        nameof(IIndexGrain.GetIndexesAsync) or nameof(IKeyspaceSettingsGrain.GetKeyspaceSettingsAsync) =>
-            call.GetArgument(0) as string,
+
+        // A forced index can take the memory that the writes of all keyspaces need.
+        nameof(IIndexGrain.SetIndexAsync) when call.GetArgument(3) is not false => null,
+        _ when call.Contract == typeof(IIndexGrain) || call.Contract == typeof(IKeyspaceSettingsGrain) => call.GetArgument(0) as string,
         _ => null,
     };
 

@@ -35,9 +35,13 @@ public sealed partial class GridOptions
     internal KeyspaceRouting Routing { get; private set; } = KeyspaceRouting.Initial;
 
     /// <summary>The effective limits.</summary>
-    internal IEnumerable<KeyValuePair<string, KeyspaceLimits>> LimitsInForce => KeptKeyspaces.Concat(_keyspaces.Keys
-        .Where(name => !KeptKeyspaces.ContainsKey(name))
-        .Select(name => KeyValuePair.Create(name, ConfiguredLimitsOf(name))));
+    internal IEnumerable<KeyValuePair<string, KeyspaceLimits>> LimitsInForce => KeptKeyspaces.Keys.Union(_keyspaces.Keys)
+        .Select(name => KeyValuePair.Create(name, KeptKeyspaces.GetValueOrDefault(name) switch
+        {
+            null => ConfiguredLimitsOf(name),
+            { YieldsToConfiguration: true } delegated => delegated.Within(ConfiguredLimitsOf(name)),
+            var kept => kept,
+        }));
 
     /// <summary>Returns whether clients may cache a keyspace under leases.</summary>
     internal bool HasLeasedCache(string keyspace) =>

@@ -72,6 +72,9 @@ public sealed record KeyspaceLimits
     /// <summary>The version of the settings stored in the cluster; 0 for a silo's own settings.</summary>
     internal ulong KeptVersion { get; init; }
 
+    /// <summary>Whether a keyspace's own administrator has stored these settings, so that the configured limits still apply.</summary>
+    internal bool YieldsToConfiguration { get; init; }
+
     /// <summary>Converts the settings stored in the cluster.</summary>
     internal static KeyspaceLimits Of(KeyspaceSettings settings) => new()
     {
@@ -86,6 +89,10 @@ public sealed record KeyspaceLimits
         KeptVersion = settings.Version ?? 0,
     };
 
+    /// <summary>Returns these settings with limits that do not exceed the given ones.</summary>
+    internal KeyspaceLimits Within(KeyspaceLimits other) =>
+        this with { EntriesMax = Lower(EntriesMax, other.EntriesMax), BytesMax = Lower(BytesMax, other.BytesMax) };
+
     /// <summary>Converts the limits to the form that clients and operators see.</summary>
     internal KeyspaceSettings ToSettings() => new()
     {
@@ -99,6 +106,8 @@ public sealed record KeyspaceLimits
 
     /// <summary>Converts milliseconds to a time span, and 0 to null.</summary>
     internal static TimeSpan? Time(long ms) => ms > 0 ? TimeSpan.FromMilliseconds(ms) : null;
+
+    private static long Lower(long first, long second) => first == 0 || second == 0 ? Math.Max(first, second) : Math.Min(first, second);
 
     private static long Milliseconds(TimeSpan? time) => (long)Math.Ceiling(time?.TotalMilliseconds ?? 0);
 }

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Keyspaces;
+using Grid.Client.Locks;
 using Grid.Client.Near;
 using Grid.Client.Operations;
 using Grid.Formats.Buffers;
@@ -65,7 +66,7 @@ internal sealed class CacheKeyspace(IGrid grid, GridHybridCacheOptions options)
         Encoding.UTF8.GetByteCount(tag) < GridLimits.KeyBytesMax ? tag : $"\0sha256:{Convert.ToHexStringLower(StoredNames.Hash(tag))}";
 
     /// <summary>Returns the lock whose holder runs the factory for a key.</summary>
-    public GridLock LockOf(string key) => grid.GetLock($"hybrid-cache/{options.Keyspace}/{key}");
+    public GridLock LockOf(string key) => grid.GetLock($"{LockNames.HybridCachePrefix}{options.Keyspace}/{key}");
 
     public ValueTask<GridEntry<byte[]>> GetAsync(string key, CancellationToken token) =>
         All.GetEntryAsync(Name(EntryPrefix, key), Linearizable, token);

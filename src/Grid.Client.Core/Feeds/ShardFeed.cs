@@ -267,10 +267,10 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
 
             if (result.Status != OperationStatus.Ok)
             {
-                Fail(poll is SharedPoll shared ? shared.Readers : [(IShardSubscriber)poll], new GridAccessDeniedException(
-                    $"This client's user lacks permission to watch keyspace '{poll.Keyspace}'. Watching requires scan permission, " +
-                    "and read permission to include values. An administrator can grant them with `grid user grant --add`.")
-                { Shard = shard, Keyspace = poll.Keyspace });
+                string grants = $"'{poll.Keyspace}=scan', and 'read' too if it returns values";
+                Fail(
+                    poll is SharedPoll shared ? shared.Readers : [(IShardSubscriber)poll],
+                    GridAccessDeniedException.ForGrant($"watch keyspace '{poll.Keyspace}'", grants, poll.Keyspace, shard));
                 continue;
             }
 

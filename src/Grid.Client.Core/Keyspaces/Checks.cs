@@ -33,7 +33,7 @@ internal static class Checks
         for (int i = 0; i < name.Length; i++)
         {
             char c = name[i];
-            if (char.IsAsciiLetterOrDigit(c) || c == '_' || (i > 0 && c is '.' or '-' or ':'))
+            if (IsNameCharacter(c, i))
                 continue;
             throw new ArgumentException(
                 "A keyspace name must consist of ASCII letters, digits and . _ - : and begin with a letter, a digit or _; " +
@@ -41,6 +41,10 @@ internal static class Checks
                 nameof(name));
         }
     }
+
+    /// <summary>Returns whether <see cref="KeyspaceName"/> accepts a name.</summary>
+    public static bool IsKeyspaceName(string name) =>
+        name.Length is > 0 and <= GridLimits.KeyspaceNameLengthMax && name.Select(IsNameCharacter).All(static isValid => isValid);
 
     /// <summary>Validates a time to live and returns it in milliseconds, rounded up.</summary>
     public static long TimeToLive(TimeSpan time, string name)
@@ -115,4 +119,7 @@ internal static class Checks
         KeyEncoding.Normalized => throw new ArgumentException("KeyEncoding.Normalized requires the default serializer.", nameof(encoding)),
         _ => throw new ArgumentOutOfRangeException(nameof(encoding), encoding, "KeyEncoding must be Serialized or Normalized."),
     };
+
+    private static bool IsNameCharacter(char c, int index) =>
+        char.IsAsciiLetterOrDigit(c) || c == '_' || (index > 0 && c is '.' or '-' or ':');
 }

@@ -1,6 +1,4 @@
 using System.Globalization;
-using System.IO.Hashing;
-using System.Text;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Locks;
@@ -33,9 +31,4 @@ internal static class LockEntry
 
     /// <summary>Returns the time since the last renewal by the wall clock, or null if the entry was not written by a lock.</summary>
     public static TimeSpan? AgeOf(GridEntry<string> held, TimeProvider time) => time.GetUtcNow() - (held.ExpiresAt - Retention);
-
-    /// <summary>Returns an auxiliary key of a lock: <c>0xFF{HASH}PURPOSE</c>.</summary>
-    /// <remarks>0xFF never occurs in UTF-8, so the key is not a lock's name. The tag puts all auxiliary keys of a lock in one shard.</remarks>
-    public static byte[] AuxiliaryKey(string name, string purpose) =>
-        [0xFF, .. Encoding.ASCII.GetBytes($"{{{Convert.ToHexString(XxHash128.Hash(Encoding.UTF8.GetBytes(name)))}}}{purpose}")];
 }

@@ -17,7 +17,7 @@ internal sealed class LockQueue(LockTable table, string name)
 
     private static readonly TimeSpan MaxGrace = TimeSpan.FromSeconds(2);
 
-    private readonly byte[] _key = LockEntry.AuxiliaryKey(name, "queue");
+    private readonly byte[] _key = LockNames.AuxiliaryKey(name, "queue");
     private readonly string _ticket = Guid.NewGuid().ToString("N");
     private string[] _tickets = [];
     private ulong _version;

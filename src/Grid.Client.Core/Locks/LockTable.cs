@@ -40,7 +40,7 @@ internal sealed class LockTable
     /// <summary>The holders by lock name.</summary>
     public IKeyspace<string, string> Entries { get; }
 
-    /// <summary>The same keyspace, for keys from <see cref="LockEntry.AuxiliaryKey"/>.</summary>
+    /// <summary>The same keyspace, for keys from <see cref="LockNames.AuxiliaryKey"/>.</summary>
     public IKeyspace<byte[], string> AuxiliaryEntries { get; }
 
     public static LockTable Of(IGrid grid) => Tables.GetValue(grid, static grid => new LockTable(grid, TimeProvider.System));

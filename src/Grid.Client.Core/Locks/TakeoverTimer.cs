@@ -23,7 +23,7 @@ internal sealed class TakeoverTimer(LockTable table, string name)
     /// <summary>Whether a marker may exist, as far as this caller knows.</summary>
     private bool _isUsed;
 
-    private byte[] MarkerKey => field ??= LockEntry.AuxiliaryKey(name, "overdue");
+    private byte[] MarkerKey => field ??= LockNames.AuxiliaryKey(name, "overdue");
 
     /// <summary>Returns whether the lease of a held lock has certainly ended. Starts the measurement if a renewal is overdue.</summary>
     public async Task<bool> HasElapsedAsync(GridEntry<string> held, CancellationToken token)
@@ -35,7 +35,7 @@ internal sealed class TakeoverTimer(LockTable table, string name)
 
         _isUsed = true;
         IKeyspace<byte[], string> entries = table.AuxiliaryEntries;
-        byte[] timerKey = LockEntry.AuxiliaryKey(name, string.Create(CultureInfo.InvariantCulture, $"timer {held.Version}"));
+        byte[] timerKey = LockNames.AuxiliaryKey(name, string.Create(CultureInfo.InvariantCulture, $"timer {held.Version}"));
         GridEntry<string> marker = await entries.GetEntryAsync(MarkerKey, cancellationToken: token).ConfigureAwait(false);
         if (marker.Value == MarkerOf(held, marker.Version))
         {

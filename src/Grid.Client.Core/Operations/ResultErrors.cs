@@ -32,6 +32,15 @@ internal static class ResultErrors
         { Shard = shard, Keyspace = operation.Keyspace },
     };
 
+    private static string GrantFor(PendingOperation operation) => operation.Kind switch
+    {
+        OperationKind.Set => $"'{operation.Keyspace}=write', and 'read' too if it returns the existing value",
+        OperationKind.Expire or OperationKind.Increment => $"'{operation.Keyspace}=write'",
+        OperationKind.Delete or OperationKind.Clear => $"'{operation.Keyspace}=delete'",
+        OperationKind.Scan or OperationKind.Changes => $"'{operation.Keyspace}=scan', and 'read' too if it returns values",
+        _ => $"'{operation.Keyspace}=read'",
+    };
+
     private static GridException Make(PendingOperation operation, int shard, in OperationResult result)
     {
         string where = $"keyspace '{operation.Keyspace}' (shard {shard})";
@@ -97,10 +106,8 @@ internal static class ResultErrors
             OperationStatus.Invalid when !result.Value.IsEmpty && Encoding.UTF8.GetString(result.Value).Split(' ', 2) is [var code, var reason] =>
                 new GridCommandException(code, $"{operation.Kind} on {where} was rejected{unchanged}: {reason}.")
                 { Shard = shard, Keyspace = operation.Keyspace },
-            OperationStatus.Invalid when result.HasValue => new GridAccessDeniedException(
-                $"This client's user lacks permission for {operation.Kind} on keyspace '{operation.Keyspace}'{unchanged}. " +
-                "An administrator can grant it with `grid user grant --add`.")
-            { Shard = shard, Keyspace = operation.Keyspace },
+            OperationStatus.Invalid when result.HasValue => GridAccessDeniedException.ForGrant(
+                $"run {operation.Kind} on keyspace '{operation.Keyspace}'", GrantFor(operation), operation.Keyspace, shard),
             _ => new GridException(
                 $"Shard {shard} rejected {operation.Kind} on {where} as invalid{unchanged}. " +
                 "The silo's limits may be lower than this client's; compare their versions.")

@@ -61,7 +61,7 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
         }
         catch (GridAccessDeniedException) when (definition.Unique is null)
         {
-            // Only an administrator can replace an index.
+            // Replacing an index needs the administer permission on its keyspace.
             return await DeclareAsync(unchanged, token).ConfigureAwait(false);
         }
     }

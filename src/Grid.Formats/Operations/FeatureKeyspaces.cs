@@ -8,6 +8,7 @@ internal static class FeatureKeyspaces
     public const string GrainDirectory = "orleans-directory";
     public const string EntityCache = "entity-cache";
     public const string DataProtection = "data-protection-keys";
+    public const string QueuesPrefix = "grid-queue:";
     public const string StreamsPrefix = "orleans:streams:";
     public const string JournalsPrefix = "orleans:journals:";
     public const string DurableJobs = JournalsPrefix + "jobs";

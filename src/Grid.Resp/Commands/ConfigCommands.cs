@@ -27,7 +27,7 @@ internal static class ConfigCommands
     private static readonly Setting[] Settings =
     [
         new("appendonly", static session => session.Server.Options.DataDirectory.Length > 0 ? "yes" : "no"),
-        new("databases", static session => session.Server.Databases.Count),
+        new("databases", static session => session.State.Databases.Count),
         new("maxclients", static session => session.Server.Options.MaxRespConnections),
         new("maxmemory", static session => session.Server.Options.MemoryBytesMax),
         new("maxmemory-policy", EvictionPolicy),

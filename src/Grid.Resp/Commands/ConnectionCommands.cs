@@ -1,5 +1,4 @@
 using System.Text;
-using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
@@ -24,13 +23,6 @@ internal static class ConnectionCommands
         new("RESET", 1) { AsyncHandler = ResetAsync, Traits = Always | CommandTraits.NeverMuted },
     ];
 
-    /// <summary>Returns the database that an argument names.</summary>
-    /// <exception cref="CommandException">There is no such database.</exception>
-    public static int ParseDatabase(RespServer server, CommandArguments arguments, int index) =>
-        arguments.Integer(index) is >= 0 and var database && database < server.Databases.Count
-            ? (int)database
-            : throw new CommandException("ERR DB index is out of range");
-
     private static void Ping(RespSession session, CommandArguments arguments, RespWriter reply)
     {
         if (arguments.Count > 2)
@@ -53,8 +45,8 @@ internal static class ConnectionCommands
 
     private static void Select(RespSession session, CommandArguments arguments, RespWriter reply)
     {
-        int database = ParseDatabase(session.Server, arguments, 1);
-        (session.State.Database, session.State.Keyspace) = (database, session.Server.Databases[database]);
+        session.State.Keyspace = DatabaseSelection.Find(session.State, arguments[1], out string? error)
+            ?? throw new CommandException(error!);
         reply.Ok();
     }
 
@@ -124,7 +116,7 @@ internal static class ConnectionCommands
     private static async Task LogInAsync(RespSession session, string? name, string secret)
     {
         string user = await session.Peer.LogInAsync(name, secret).ConfigureAwait(false);
-        session.State.User = user;
+        session.Server.LogIn(session.State, user);
     }
 
     private static Task ResetAsync(RespSession session, RespRequest request, RespWriter reply)
@@ -133,8 +125,9 @@ internal static class ConnectionCommands
         state.Subscriptions?.Dispose();
         session.Server.Tracking.Stop(state);
         (state.Subscriptions, state.Transaction, state.Watched, state.Monitor) = (null, null, null, null);
-        (state.Database, state.Keyspace) = (0, session.Server.Databases[0]);
-        (state.IsResp3, state.Name, state.User, state.ReplyMode) = (false, "", "", ReplyMode.On);
+        session.Server.LogIn(state, "");
+        state.Keyspace = state.Databases[0];
+        (state.IsResp3, state.Name, state.ReplyMode) = (false, "", ReplyMode.On);
         reply.Status("RESET"u8);
         return Task.CompletedTask;
     }

@@ -11,7 +11,7 @@ internal static class FlushCommands
     public static RespCommand[] All =>
     [
         Create("FLUSHDB", static (_, keyspace) => [keyspace]),
-        Create("FLUSHALL", static (server, _) => server.Databases),
+        Create("FLUSHALL", static (state, _) => state.Databases),
     ];
 
     /// <summary>Returns whether the clear of a keyspace with data on <paramref name="shards"/> may have removed anything.</summary>
@@ -25,7 +25,7 @@ internal static class FlushCommands
 
     /// <param name="name">The command's name.</param>
     /// <param name="targets">Returns the keyspaces to clear, given the selected one.</param>
-    private static RespCommand Create(string name, Func<RespServer, string, IReadOnlyList<string>> targets)
+    private static RespCommand Create(string name, Func<ClientState, string, IReadOnlyList<string>> targets)
     {
         return new RespCommand(name, -1)
         {
@@ -42,7 +42,7 @@ internal static class FlushCommands
 
         IReadOnlyList<string> Authorize(RespSession session, string selected)
         {
-            IReadOnlyList<string> keyspaces = targets(session.Server, selected);
+            IReadOnlyList<string> keyspaces = targets(session.State, selected);
             foreach (string keyspace in keyspaces)
                 session.Server.Demand(session.State, GridPermissions.Delete, name, keyspace);
             return keyspaces;

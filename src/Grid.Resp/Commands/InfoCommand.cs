@@ -210,7 +210,7 @@ internal static class InfoCommand
 
     private static async Task<(string, object)[]> KeyspacesAsync(RespSession session, PortStatistics sums)
     {
-        KeyspaceCounts[] counts = await Task.WhenAll(session.Server.Databases.Select(keyspace => CountAsync(session, keyspace, sums)))
+        KeyspaceCounts[] counts = await Task.WhenAll(session.State.Databases.Select(keyspace => CountAsync(session, keyspace, sums)))
             .ConfigureAwait(false);
         return [.. counts.Index().Where(static database => database.Item.Entries > 0).Select(static database =>
             (Invariant($"db{database.Index}"),

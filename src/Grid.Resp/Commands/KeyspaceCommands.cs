@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Commands;
 using Grid.Commands.Databases;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
@@ -50,7 +51,7 @@ internal static class KeyspaceCommands
     };
 
     private static RespRequest Translate(RespSession session, RespRequest request) =>
-        RespRequest.Build(command => DatabaseCalls.Translate(request.Arguments, () => session.Server.Databases, command));
+        RespRequest.Build(command => DatabaseCalls.Translate(request.Arguments, () => session.State.Databases, command));
 
     private static RespRequest TranslateSwap(RespSession session, RespRequest request)
     {
@@ -64,7 +65,7 @@ internal static class KeyspaceCommands
     }
 
     private static string Destination(RespSession session, RespRequest request, int index) =>
-        session.Server.Databases[ConnectionCommands.ParseDatabase(session.Server, request.Arguments, index)];
+        DatabaseCalls.KeyspaceOf(request.Arguments.Integer(index), session.State.Databases);
 
     private static void CheckScan(RespSession session, string keyspace, CommandArguments arguments) =>
         session.Server.Demand(session.State, GridPermissions.Scan, session.Server.Commands.Resolve(arguments).Name, keyspace);

@@ -67,7 +67,7 @@ internal static class PubSubCommands
             throw CommandException.Limit($"a channel name can have at most 64 KiB, and a message {TopicLimits.MaxPayloadBytes >> 20} MiB");
         RespServer server = session.Server;
         if (server.Users is { HasUsers: true } users && users.Find(session.State.User)?.OnTopic(channel).HasFlag(GridPermissions.Write) != true)
-            throw server.Deny(session.State, "PUBLISH", GridPermissions.Write, $"topic '{CommandException.Quote(channel)}'");
+            throw server.Deny(session.State, "PUBLISH", UserGrant.ForTopic(channel, isPattern: false, GridPermissions.Write));
     }
 
     /// <summary>The confirmations have their position among the replies already, so they precede the first message.</summary>

@@ -44,7 +44,7 @@ internal static class ScriptInfo
         }
 
         if (counting is not null)
-            AppendKeyspaces(text, session.Server.Databases, await counting.ConfigureAwait(false));
+            AppendKeyspaces(text, session.State.Databases, await counting.ConfigureAwait(false));
         reply.Verbatim(text.ToString());
     }
 

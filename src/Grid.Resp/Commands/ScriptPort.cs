@@ -110,7 +110,7 @@ internal sealed class ScriptPort(Func<RespServer> getServer, Func<Task<IReadOnly
         string user = server.Users.Find(principal)?.Name ?? "(unknown)";
         server.Audit.Denied(user, $"run {command.Name} in a script, which needs {missing} on the cluster");
         throw new CommandException(principal != 0
-            ? $"NOPERM This user lacks the permission '{missing}' on the cluster"
+            ? $"NOPERM This user lacks the grant '{UserGrant.For(keyspace: null, missing)}'"
             : $"NOPERM In a script, {command.Name} needs the permission '{missing}' on the cluster for every user who has all data permissions");
     }
 
@@ -129,6 +129,7 @@ internal sealed class ScriptPort(Func<RespServer> getServer, Func<Task<IReadOnly
     private async Task<byte[]> RunAsync(RespServer server, ulong principal, RespCommand command, RespRequest request, bool isResp3)
     {
         using RespSession session = CreateSession(server, command, isResp3);
+        session.State.SetUser("", server.Users.Find(principal)?.RedisKeyspace);
         RespWriter reply = new(PooledBuffer.Rent(256), isResp3);
         try
         {

@@ -32,6 +32,9 @@ internal sealed class RespCalls(
     /// <summary>A request is copied to a batch, the log and the store.</summary>
     private const int RequestCopies = 3;
 
+    /// <summary>A client can select any name. The cached objects are only handles, so they can be created again.</summary>
+    private const int MaxCachedKeyspaces = 4096;
+
     private readonly ConcurrentDictionary<string, Keyspace> _keyspaces = new(StringComparer.Ordinal);
     private readonly ChangeFeeds _feeds = new(dispatcher);
     private readonly CallSettings _call =
@@ -108,8 +111,14 @@ internal sealed class RespCalls(
     }
 
     /// <inheritdoc cref="IRespData.GetKeyspace"/>
-    public Keyspace GetKeyspace(string name) =>
-        _keyspaces.TryGetValue(name, out Keyspace? known) ? known : _keyspaces.GetOrAdd(name, CreateKeyspace(name));
+    public Keyspace GetKeyspace(string name)
+    {
+        if (_keyspaces.TryGetValue(name, out Keyspace? known))
+            return known;
+        if (_keyspaces.Count >= MaxCachedKeyspaces)
+            _keyspaces.Clear();
+        return _keyspaces.GetOrAdd(name, CreateKeyspace(name));
+    }
 
     /// <inheritdoc cref="IRespData.WaitAsync"/>
     public ValueTask<GridValue<byte[]>> WaitAsync(

@@ -38,7 +38,8 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
     {
         TaskCompletionSource closed = new();
         using CancellationTokenRegistration closing = _context.ConnectionClosed.UnsafeRegister(_ => closed.TrySetResult(), null);
-        (_session.State.User, _session.State.Role) = (user, role);
+        _session.Server.LogIn(_session.State, user);
+        _session.State.Role = role;
         _session.State.RequiresLogin = RespLogin.LacksCertificate(_context);
         _session.Server.Counters.Add(PortCounter.Connections);
         _session.Server.Clients.Add(_session);

@@ -3,8 +3,11 @@ using Grid.Client.Operations;
 namespace Grid.Resp.Sessions;
 
 /// <summary>The settings of one connection. Only its current command changes them; other connections may read them for display.</summary>
-internal sealed class ClientState(long id, string keyspace, long createdAt)
+internal sealed class ClientState(long id, IReadOnlyList<string> portDatabases, long createdAt)
 {
+    private readonly IReadOnlyList<string> _portDatabases = portDatabases;
+    private string[]? _own;
+
     public long Id => id;
 
     /// <summary>Keeps the order of this connection apart from that of the others, which share its client.</summary>
@@ -22,7 +25,7 @@ internal sealed class ClientState(long id, string keyspace, long createdAt)
     public string LibraryVersion { get; set; } = "";
 
     /// <summary>The user, or an empty string before a login.</summary>
-    public string User { get; set; } = "";
+    public string User { get; private set; } = "";
 
     /// <summary>Whether the client needs a user even if the cluster has none, because it presented no certificate.</summary>
     public bool RequiresLogin { get; set; }
@@ -45,10 +48,17 @@ internal sealed class ClientState(long id, string keyspace, long createdAt)
     /// <summary>The options of REPLCONF.</summary>
     public SyncOptions Sync { get; set; }
 
-    public int Database { get; set; }
+    /// <summary>The keyspace that the user has as the only database, or null.</summary>
+    public string? OwnKeyspace => _own?[0];
 
-    /// <summary>The keyspace of <see cref="Database"/>.</summary>
-    public string Keyspace { get; set; } = keyspace;
+    /// <summary>The keyspace of each database.</summary>
+    public IReadOnlyList<string> Databases => _own ?? _portDatabases;
+
+    /// <summary>The number of the selected database. A keyspace that has none counts as the one after the last.</summary>
+    public int Database => Databases.TakeWhile(keyspace => keyspace != Keyspace).Count();
+
+    /// <summary>The selected keyspace.</summary>
+    public string Keyspace { get; set; } = portDatabases[0];
 
     public bool IsResp3 { get; set; }
 
@@ -75,6 +85,16 @@ internal sealed class ClientState(long id, string keyspace, long createdAt)
 
     /// <summary>Whether the reply to the current command is discarded.</summary>
     public bool IsMuted { get; set; }
+
+    /// <summary>Sets the user. If that changes the databases, database 0 is selected.</summary>
+    public void SetUser(string user, string? ownKeyspace)
+    {
+        User = user;
+        if (ownKeyspace == OwnKeyspace)
+            return;
+        _own = ownKeyspace is null ? null : [ownKeyspace];
+        Keyspace = Databases[0];
+    }
 
     /// <summary>Applies <see cref="ReplyMode"/> to the next command.</summary>
     public void BeginCommand()

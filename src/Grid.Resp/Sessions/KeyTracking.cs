@@ -1,6 +1,8 @@
+using System.Collections.Concurrent;
 using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Client.Keyspaces;
+using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
 using Grid.Resp.Tracking;
@@ -11,8 +13,8 @@ namespace Grid.Resp.Sessions;
 /// <summary>Finds the keys that the commands of tracking clients read and write. Thread-safe.</summary>
 internal sealed class KeyTracking(RespServer server)
 {
-    private readonly Dictionary<string, DatabaseTracking> _databases =
-        server.Databases.ToDictionary(static keyspace => keyspace, keyspace => new DatabaseTracking(keyspace, server), StringComparer.Ordinal);
+    /// <summary>Has only keyspaces that are some user's databases, because a client can select any other name.</summary>
+    private readonly ConcurrentDictionary<string, DatabaseTracking> _databases = new(StringComparer.Ordinal);
 
     private long _scripts;
 
@@ -28,9 +30,12 @@ internal sealed class KeyTracking(RespServer server)
 
     /// <summary>Starts to track a connection's database. Changes are reported once the task has completed.</summary>
     /// <remarks>A broadcast covers all databases, because its connection may only listen while others read.</remarks>
-    public Task StartAsync(Tracker tracker) => tracker.Options.IsBroadcast
-        ? Task.WhenAll(_databases.Values.Select(database => database.JoinAsync(tracker, waits: true)))
-        : _databases[tracker.Session.State.Keyspace].JoinAsync(tracker, waits: true);
+    public Task StartAsync(Tracker tracker)
+    {
+        ClientState state = tracker.Session.State;
+        IEnumerable<string> keyspaces = tracker.Options.IsBroadcast ? state.Databases : [state.Keyspace];
+        return Task.WhenAll(keyspaces.Select(keyspace => Find(state, keyspace)?.JoinAsync(tracker, waits: true) ?? Task.CompletedTask));
+    }
 
     /// <summary>Returns the number of a script that is about to be sent.</summary>
     public long BeginScript() => Interlocked.Increment(ref _scripts);
@@ -39,7 +44,7 @@ internal sealed class KeyTracking(RespServer server)
     /// <returns>False if the client would not be notified of the key's changes.</returns>
     public bool TryTrackRead(Tracker tracker, CachedRead read, string keyspace, ReadOnlySpan<byte> key, long script)
     {
-        if (!_databases.TryGetValue(keyspace, out DatabaseTracking? database))
+        if (Find(tracker.Session.State, keyspace) is not { } database)
             return false;
         bool isBroadcast = tracker.Options.IsBroadcast;
         if (!Has(tracker, isBroadcast ? GridPermissions.Scan : GridPermissions.Read, keyspace))
@@ -54,7 +59,7 @@ internal sealed class KeyTracking(RespServer server)
         if (state.Tracker is not { } tracker)
             return;
         state.Tracker = null;
-        foreach (DatabaseTracking database in _databases.Values)
+        foreach ((_, DatabaseTracking database) in _databases)
             database.Leave(tracker);
         tracker.Session.Replies.RemoveGate();
     }
@@ -68,8 +73,12 @@ internal sealed class KeyTracking(RespServer server)
     {
         ClientState state = tracker.Session.State;
         tracker.CachedScript = null;
-        if (tracker.Options.IsBroadcast && Has(tracker, GridPermissions.Scan, state.Keyspace))
-            tracker.DependOn(_databases[state.Keyspace], shard: null);
+        if (tracker.Options.IsBroadcast && Has(tracker, GridPermissions.Scan, state.Keyspace)
+            && Find(state, state.Keyspace) is { } selected)
+        {
+            tracker.DependOn(selected, shard: null);
+        }
+
         if (command.Name == "EXEC")
         {
             foreach ((RespCommand queued, RespRequest request, string keyspace) in state.Transaction?.Commands ?? [])
@@ -89,6 +98,11 @@ internal sealed class KeyTracking(RespServer server)
 
     private static bool IsScript(RespCommand command) => command.Spec?.Name is "EVAL" or "EVAL_RO" or "GRID.FCALL" or "GRID.FCALL_RO";
 
+    /// <summary>Returns null if the keyspace is not one of the connection's databases.</summary>
+    private DatabaseTracking? Find(ClientState state, string keyspace) => state.Databases.Contains(keyspace)
+        ? _databases.GetOrAdd(keyspace, static (name, server) => new DatabaseTracking(name, server), server)
+        : null;
+
     private bool Has(Tracker tracker, GridPermissions needed, string keyspace) =>
         server.Missing(tracker.Session.State, needed, keyspace) == GridPermissions.None;
 
@@ -96,7 +110,9 @@ internal sealed class KeyTracking(RespServer server)
     {
         if (command.Spec is not { } spec)
             return;
-        DatabaseTracking database = _databases[keyspace];
+        DatabaseTracking database = Find(tracker.Session.State, keyspace) ?? throw new CommandException(
+            $"ERR CLIENT TRACKING does not cover keyspace '{keyspace}', which has no database number. " +
+            $"Give the user the grant 'redis/{keyspace}=data', or turn tracking off");
         TrackingOptions options = tracker.Options;
         if (options.IsBroadcast)
             server.Demand(tracker.Session.State, GridPermissions.Scan, "CLIENT TRACKING BCAST", keyspace);

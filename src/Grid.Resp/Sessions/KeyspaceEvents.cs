@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Commands;
@@ -134,18 +135,33 @@ internal sealed class DatabaseEvents(int database, string keyspace, RespServer s
 /// <summary>The keyspace notifications of all databases. Thread-safe.</summary>
 internal sealed class KeyspaceEvents(RespServer server) : IDisposable
 {
+    private readonly DatabaseEvents[] _numbered =
+        [.. server.Databases.Select((keyspace, database) => new DatabaseEvents(database, keyspace, server))];
+
+    /// <summary>The users' own keyspaces. Only an administrator can add to their number.</summary>
+    private readonly ConcurrentDictionary<string, DatabaseEvents[]> _ofUsers = new(StringComparer.Ordinal);
+
     private volatile EventClasses _classes = EventClasses.Parse(server.Options.RespKeyspaceEvents)!;
 
     public EventClasses Classes => _classes;
 
-    public DatabaseEvents[] Databases { get; } = [.. server.Databases.Select((keyspace, database) => new DatabaseEvents(database, keyspace, server))];
+    private IEnumerable<DatabaseEvents> All => _numbered.Concat(_ofUsers.Values.SelectMany(static databases => databases));
+
+    /// <summary>Returns the databases of a connection.</summary>
+    public DatabaseEvents[] DatabasesOf(ClientState state) => state.OwnKeyspace is { } own
+        ? _ofUsers.GetOrAdd(own, static (keyspace, server) => [new DatabaseEvents(0, keyspace, server)], server)
+        : _numbered;
 
     /// <summary>Changes the setting. Existing subscriptions receive every change after the task has completed.</summary>
     public Task SetClassesAsync(EventClasses classes)
     {
         _classes = classes;
-        return Task.WhenAll(Databases.Select(static database => database.RefreshAsync()));
+        return Task.WhenAll(All.Select(static database => database.RefreshAsync()));
     }
 
-    public void Dispose() => Array.ForEach(Databases, static database => database.Dispose());
+    public void Dispose()
+    {
+        foreach (DatabaseEvents database in All)
+            database.Dispose();
+    }
 }

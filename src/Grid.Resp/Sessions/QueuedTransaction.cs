@@ -33,9 +33,8 @@ internal sealed class QueuedTransaction(string keyspace)
             throw CommandException.Limit($"a transaction can have at most {MaxCommands} commands and {MaxBytes >> 20} MiB");
         _bytes += encoded.Length;
         Commands.Add((command, new RespRequest(encoded), _keyspace));
-        IReadOnlyList<string> databases = session.Server.Databases;
-        if (command.Name == "SELECT" && NumberText.TryParse(arguments[1], out long database) && database >= 0 && database < databases.Count)
-            _keyspace = databases[(int)database];
+        if (command.Name == "SELECT")
+            _keyspace = DatabaseSelection.Find(session.State, arguments[1], out _) ?? _keyspace;
     }
 }
 

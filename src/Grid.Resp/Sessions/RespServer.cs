@@ -61,7 +61,7 @@ internal sealed partial class RespServer(
 
     public TimeProvider Time => time;
 
-    /// <summary>The keyspace of each database.</summary>
+    /// <summary>The keyspace of each database, for the users who have no keyspace of their own.</summary>
     public IReadOnlyList<string> Databases { get; } = host.Settings.RespKeyspaces;
 
     public RespClients Clients { get; } = new();
@@ -100,6 +100,9 @@ internal sealed partial class RespServer(
 
     public bool IsAuthenticated(ClientState state) => (!Users.HasUsers && !state.RequiresLogin) || Users.Find(state.User) is not null;
 
+    /// <summary>Gives a connection a user, or none if the name is empty, and that user's databases.</summary>
+    public void LogIn(ClientState state, string user) => state.SetUser(user, Users.Find(user)?.RedisKeyspace);
+
     /// <summary>Returns the commands and bytes in flight from which a connection may start no further command.</summary>
     public (int Commands, long Bytes) PipelineLimits()
     {
@@ -114,7 +117,7 @@ internal sealed partial class RespServer(
     public void Demand(ClientState state, GridPermissions needed, string command, string? keyspace = null)
     {
         if (Missing(state, needed, keyspace) is not GridPermissions.None and var missing)
-            throw Deny(state, command, missing, keyspace is null ? "the cluster" : $"keyspace '{keyspace}'");
+            throw Deny(state, command, UserGrant.For(keyspace, missing));
     }
 
     /// <summary>Returns the permissions that a connection's user lacks on a keyspace or, if it is null, on the cluster.</summary>
@@ -127,10 +130,10 @@ internal sealed partial class RespServer(
     }
 
     /// <summary>Logs a missing permission and returns the error for it.</summary>
-    public CommandException Deny(ClientState state, string command, GridPermissions missing, string target)
+    public CommandException Deny(ClientState state, string command, UserGrant missing)
     {
-        Audit.Denied(state.User, $"run {command}, which needs {missing} on {target}");
-        return new CommandException($"NOPERM This user lacks the permission '{missing}' on {target}");
+        Audit.Denied(state.User, $"run {command}, which needs '{missing}'");
+        return new CommandException($"NOPERM This user lacks the grant '{missing}'");
     }
 
     /// <summary>Starts or queues a command. It results in exactly one reply, apart from the commands that subscribe.</summary>
@@ -151,7 +154,7 @@ internal sealed partial class RespServer(
                 session.Direct.Flush();
             state.LastCommand = command.FullName;
             state.IsMuted &= !command.Has(CommandTraits.NeverMuted);
-            Admit(state, command, arguments);
+            Admit(session, command, arguments);
             Counters.OnCalled(command);
             wasCalled = true;
             if (Monitor.IsOn)
@@ -236,10 +239,20 @@ internal sealed partial class RespServer(
         return "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command";
     }
 
-    private void Admit(ClientState state, RespCommand command, CommandArguments arguments)
+    private void Admit(RespSession session, RespCommand command, CommandArguments arguments)
     {
-        if (!command.Has(CommandTraits.Anonymous) && !IsAuthenticated(state))
+        ClientState state = session.State;
+        KnownUser? user = Users.Find(state.User);
+        if (user is null && !command.Has(CommandTraits.Anonymous) && !IsAuthenticated(state))
             throw new CommandException("NOAUTH Authentication required.");
+
+        // Otherwise, the user's old and new connections would have different data in database 0.
+        if (user is not null && user.RedisKeyspace != state.OwnKeyspace)
+        {
+            session.Peer.Close("the user's Redis keyspace has changed");
+            throw new CommandException("TRYAGAIN The user's Redis keyspace has changed. Connect again.");
+        }
+
         if (state is { IsResp3: false, IsSubscribed: true } && !command.Has(CommandTraits.Subscribed))
         {
             throw new CommandException(

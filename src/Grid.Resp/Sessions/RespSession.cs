@@ -45,7 +45,7 @@ internal sealed class RespSession : IDisposable
     public RespSession(RespServer server, IRespPeer peer)
     {
         (Server, Peer) = (server, peer);
-        State = new ClientState(server.Clients.NextId(), server.Databases[0], server.Time.GetTimestamp());
+        State = new ClientState(server.Clients.NextId(), server.Databases, server.Time.GetTimestamp());
         _order = new CommandOrder(server.UnorderedWriters);
         _starts = new StartQueue(server, _order);
         _account = new RespBuffers.Account(server.Buffers, peer);

@@ -76,10 +76,13 @@ internal sealed class Subscriptions : IDisposable
         {
             if (name.Length > TopicLimits.MaxNameBytes)
                 throw CommandException.Limit($"a channel name can have at most {TopicLimits.MaxNameBytes} bytes");
-            WantsReconfigureNotices |= IsReconfigureChannel(kind, name);
+
+            // Without a permission, that subscription receives only the port's notices.
+            if (IsReconfigureChannel(kind, name))
+                continue;
             Sources allowed = Permit(FilterOf(kind, name));
             if (!IsOnSentinel && !allowed.HasTopic && (allowed.Databases.Length == 0 || !name.AsSpan().StartsWith("__key"u8)))
-                throw _session.Server.Deny(_session.State, "SUBSCRIBE", GridPermissions.Read, $"topic '{CommandException.Quote(name)}'");
+                throw _session.Server.Deny(_session.State, "SUBSCRIBE", GrantFor(FilterOf(kind, name)));
         }
     }
 
@@ -93,6 +96,7 @@ internal sealed class Subscriptions : IDisposable
             if (!group.Sources.TryAdd(filter, sources))
                 return Task.CompletedTask;
             _nameBytes += name.Length;
+            WantsReconfigureNotices |= IsReconfigureChannel(kind, name);
         }
 
         Task topic = sources.HasTopic ? _session.Server.Topics.SubscribeAsync(filter, group) : Task.CompletedTask;
@@ -148,6 +152,15 @@ internal sealed class Subscriptions : IDisposable
     private static TopicFilter FilterOf(SubscriptionKind kind, byte[] name) =>
         new(name, IsPattern: kind == SubscriptionKind.Pattern, IsSharded: kind == SubscriptionKind.Shard);
 
+    /// <summary>Returns the grant that a subscription needs. Keyspace notifications need one on their keyspace.</summary>
+    private UserGrant GrantFor(TopicFilter filter) =>
+        filter.Name.AsSpan().StartsWith("__key"u8) && FindDatabases(filter) is [var database, ..]
+            ? UserGrant.For(database.Keyspace, GridPermissions.Scan)
+            : UserGrant.ForTopic(filter.Name, filter.IsPattern, GridPermissions.Read);
+
+    private DatabaseEvents[] FindDatabases(TopicFilter filter) =>
+        Array.FindAll(_session.Server.Events.DatabasesOf(_session.State), database => !filter.IsSharded && database.MayMatch(filter));
+
     /// <summary>Returns what the connection's user may receive for a filter.</summary>
     private Sources Permit(TopicFilter filter)
     {
@@ -157,8 +170,8 @@ internal sealed class Subscriptions : IDisposable
         KnownUser? user = users.Find(_session.State.User);
         return new Sources(
             !users.HasUsers || user?.OnTopic(filter.Name, filter.IsPattern).HasFlag(GridPermissions.Read) == true,
-            Array.FindAll(_session.Server.Events.Databases, database => !filter.IsSharded && database.MayMatch(filter)
-                && (!users.HasUsers || user?.On(Encoding.UTF8.GetBytes(database.Keyspace)).HasFlag(GridPermissions.Scan) == true)));
+            Array.FindAll(FindDatabases(filter), database =>
+                !users.HasUsers || user?.On(Encoding.UTF8.GetBytes(database.Keyspace)).HasFlag(GridPermissions.Scan) == true));
     }
 
     private bool IsStillAuthorized()

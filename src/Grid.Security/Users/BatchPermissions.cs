@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Client;
+using Grid.Client.Locks;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -68,6 +69,8 @@ internal static class BatchPermissions
                 // A user who may read keys may also wait for them by name.
                 if (permissions.HasFlag(GridPermissions.Read) && KeyList.IsIn(operation))
                     continue;
+                if (Ascii.Equals(keyspace, FeatureKeyspaces.Locks) && IsOnGrantedLock(user, operation, needed & ~permissions))
+                    continue;
                 reader.Refuse(MakeWritable(ref blob));
                 first ??= new RefusedOperation(operation.Kind, Encoding.UTF8.GetString(keyspace));
             }
@@ -79,6 +82,16 @@ internal static class BatchPermissions
 
         return first;
     }
+
+    /// <summary>All locks share one keyspace, in which a grant on their names allows the operations on their own keys.</summary>
+    private static bool IsOnGrantedLock(KnownUser user, in Operation operation, GridPermissions missing) => operation.Kind switch
+    {
+        OperationKind.Get or OperationKind.Peek or OperationKind.Set or OperationKind.Delete =>
+            (missing & ~user.OnLock(LockNames.NameIn(operation.Key))) == 0,
+
+        // The poll of a waiter has only the hashes of the names, and returns no values.
+        _ => KeyList.IsIn(operation) && user.ReadsSomeLocks,
+    };
 
     private static Span<byte> MakeWritable(scoped ref BatchBytes blob)
     {

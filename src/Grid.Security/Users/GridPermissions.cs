@@ -1,6 +1,6 @@
 namespace Grid.Security.Users;
 
-/// <summary>A user's permissions. Read, write, delete, scan and lease apply to keyspaces, and the others apply to the cluster.</summary>
+/// <summary>A user's permissions. View and export apply only to the cluster, and administer to the cluster or to keyspaces.</summary>
 [Flags]
 internal enum GridPermissions
 {
@@ -25,7 +25,7 @@ internal enum GridPermissions
     /// <summary>Export and back up all data.</summary>
     Export = 32,
 
-    /// <summary>Operate the cluster and manage its users.</summary>
+    /// <summary>Operate the cluster and manage its users. On keyspaces, change their indexes and settings.</summary>
     Administer = 64,
 
     /// <summary>Cache entries under leases, which can delay writes. <see cref="Write"/> implies it, so the sets below need not.</summary>

@@ -46,7 +46,8 @@ internal sealed class UserTable
     /// <param name="name">The user name, or an empty string for a caller that has not logged in.</param>
     public ulong PrincipalOf(string name) => Find(name) switch
     {
-        { } user => user.HasAllData ? 0 : user.Principal,
+        // A script finds the user's Redis keyspace by the principal.
+        { } user => user is { HasAllData: true, RedisKeyspace: null } ? 0 : user.Principal,
         null => HasUsers ? KnownUser.PrincipalOf(name) : 0,
     };
 
@@ -66,7 +67,9 @@ internal sealed class KnownUser
         Passwords = [.. new[] { record.Password, record.OldPassword ?? "" }.Where(static hash => hash.Length > 0)];
 
         // Ignore grants from a later version that this version cannot parse.
-        _grants = [.. record.Grants.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>()];
+        UserGrant[] written = [.. record.Grants.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>()];
+        RedisKeyspace = written.Select(static grant => grant.RedisKeyspace).FirstOrDefault(static keyspace => keyspace is not null);
+        _grants = [.. written.SelectMany(static grant => grant.Expand())];
         Everywhere = _grants.Where(static grant => grant.Keyspaces == "*").Aggregate(GridPermissions.None, static (all, grant) => all | grant.Permissions);
     }
 
@@ -85,6 +88,12 @@ internal sealed class KnownUser
     /// <summary>The permissions on all keyspaces and on the cluster.</summary>
     public GridPermissions Everywhere { get; }
 
+    /// <summary>The user's only database on the Redis port, or null if the user has the port's databases.</summary>
+    public string? RedisKeyspace { get; }
+
+    /// <summary>Whether the user may read any lock by a grant on its name.</summary>
+    public bool ReadsSomeLocks => Array.Exists(_grants, static grant => grant.IsOnLocks && grant.Permissions.HasFlag(GridPermissions.Read));
+
     /// <summary>Whether the user has all data permissions on all keyspaces.</summary>
     public bool HasAllData => (Everywhere & GridPermissions.Data) == GridPermissions.Data;
 
@@ -101,6 +110,19 @@ internal sealed class KnownUser
         foreach (UserGrant grant in _grants)
         {
             if (grant.CoversTopic(name, isPattern))
+                permissions |= grant.Permissions;
+        }
+
+        return permissions;
+    }
+
+    /// <summary>Returns the permissions that the grants on the names of locks give on one lock.</summary>
+    public GridPermissions OnLock(ReadOnlySpan<byte> name)
+    {
+        GridPermissions permissions = GridPermissions.None;
+        foreach (UserGrant grant in _grants)
+        {
+            if (grant.CoversLock(name))
                 permissions |= grant.Permissions;
         }
 

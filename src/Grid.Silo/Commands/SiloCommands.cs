@@ -29,6 +29,7 @@ internal sealed class SiloCommands
             Commands = () => Table,
             Limits = () => settings?.Current.ToCallLimits() ?? CallLimits.Default,
             Permissions = PermissionsOf,
+            RedisKeyspaceOf = principal => callers.Users.Find(principal)?.RedisKeyspace,
             OnDenied = AuditDenial,
         };
     }

@@ -41,11 +41,15 @@ internal sealed partial class ClusterKeyspaces(
     public KeyspaceSettings SettingsOf(string keyspace) => KeyspaceRules.SettingsOf(Known, settings.Current, keyspace);
 
     /// <summary>Sets a keyspace's cluster-wide settings, or removes them if the new settings are null.</summary>
-    public async Task<KeyspaceAnswer> ChangeAsync(string keyspace, KeyspaceSettings? next)
+    public Task<KeyspaceAnswer> ChangeAsync(string keyspace, KeyspaceSettings? next) =>
+        ChangeSettingsAsync(keyspace, (state, _) => KeyspaceRules.Change(state, keyspace, next));
+
+    /// <summary>Changes a keyspace's cluster-wide settings by a rule, which is called again after a conflict.</summary>
+    public async Task<KeyspaceAnswer> ChangeSettingsAsync(string keyspace, Func<KeyspacesState, GridOptions, KeyspaceChange> rule)
     {
         KeyspacesState there = Known;
         KeyspaceChange change = default;
-        string[] untold = await ChangeAsync(present => Task.FromResult((change = KeyspaceRules.Change(there = present, keyspace, next)).Next));
+        string[] untold = await ChangeAsync(present => Task.FromResult((change = rule(there = present, settings.Current)).Next));
         KeyspaceSettings effective = KeyspaceRules.SettingsOf(change.Next ?? there, settings.Current, keyspace);
         return new KeyspaceAnswer(effective, change.Problem, change.IsConflict, untold);
     }

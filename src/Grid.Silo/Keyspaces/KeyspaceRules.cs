@@ -21,6 +21,12 @@ internal static class KeyspaceRules
     {
         KeyspaceSettings settings = state.Keyspaces.GetValueOrDefault(keyspace)
             ?? options.ConfiguredLimitsOf(keyspace).ToSettings() with { Version = 0 };
+        if (state.YieldsToConfiguration(keyspace))
+        {
+            KeyspaceSettings limited = KeyspaceLimits.Of(settings).Within(options.ConfiguredLimitsOf(keyspace)).ToSettings();
+            settings = settings with { EntriesMax = limited.EntriesMax, BytesMax = limited.BytesMax };
+        }
+
         return settings with
         {
             SingleShard = state.Routing?.SingleShard.ContainsKey(keyspace) is true ? true : null,
@@ -30,17 +36,27 @@ internal static class KeyspaceRules
     }
 
     /// <summary>Returns the limits that the stored settings impose, by keyspace name.</summary>
-    public static Dictionary<string, KeyspaceLimits> LimitsOf(KeyspacesState state) =>
-        state.Keyspaces.ToDictionary(static pair => pair.Key, static pair => KeyspaceLimits.Of(pair.Value), StringComparer.Ordinal);
+    public static Dictionary<string, KeyspaceLimits> LimitsOf(KeyspacesState state) => state.Keyspaces.ToDictionary(
+        static pair => pair.Key,
+        pair => KeyspaceLimits.Of(pair.Value) with { YieldsToConfiguration = state.YieldsToConfiguration(pair.Key) },
+        StringComparer.Ordinal);
 
     /// <summary>Replaces a keyspace's settings, or removes them if the new settings are null. The routing is changed separately.</summary>
-    public static KeyspaceChange Change(KeyspacesState there, string keyspace, KeyspaceSettings? settings)
+    /// <param name="there">The stored settings.</param>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="settings">The new settings.</param>
+    /// <param name="ofOperator">The entry for <see cref="KeyspacesState.OperatorSettings"/>, or null for an operator's change.</param>
+    public static KeyspaceChange Change(
+        KeyspacesState there, string keyspace, KeyspaceSettings? settings, KeyspaceSettings? ofOperator = null)
     {
         if (PrefixRules.FindProblem(settings?.PrefixRuleText ?? "") is { } invalidRule)
             return new KeyspaceChange(null, invalidRule, IsConflict: false);
         settings = settings?.WithoutRouting();
         KeyspaceSettings? known = there.Keyspaces.GetValueOrDefault(keyspace);
-        if (settings is null ? known is null : settings.IsLike(known))
+
+        // An operator who repeats the limits of a keyspace's administrator makes them binding.
+        bool takesOver = ofOperator is null && there.OperatorSettings?.ContainsKey(keyspace) is true;
+        if (!takesOver && (settings is null ? known is null : settings.IsLike(known)))
             return new KeyspaceChange(null, null, IsConflict: false);
         if (settings?.Problem() is { } problem)
             return new KeyspaceChange(null, problem, IsConflict: false);
@@ -55,12 +71,18 @@ internal static class KeyspaceRules
             next.Keyspaces.Remove(keyspace);
         else
             next.Keyspaces[keyspace] = settings with { Version = (ulong)next.Version };
+        Dictionary<string, KeyspaceSettings> replaced = new(there.OperatorSettings ?? [], StringComparer.Ordinal);
+        if (ofOperator is null)
+            replaced.Remove(keyspace);
+        else
+            replaced[keyspace] = ofOperator;
+        next.OperatorSettings = replaced.Count > 0 ? replaced : null;
         return new KeyspaceChange(next, null, IsConflict: false);
     }
 
     private static string? ConsequenceOfLoss(string keyspace) => keyspace switch
     {
-        _ when keyspace.StartsWith("grid-queue:", StringComparison.Ordinal) => "a lost job never runs",
+        _ when keyspace.StartsWith(FeatureKeyspaces.QueuesPrefix, StringComparison.Ordinal) => "a lost job never runs",
         _ when FeatureKeyspaces.IsOfJournals(keyspace) => "a lost journal loses grain state or durable jobs",
         _ when FeatureKeyspaces.IsOfStreams(keyspace) => "a lost event or subscription is never delivered",
         _ => ReservedKeyspaces.Lasting.GetValueOrDefault(keyspace),

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.Text.Json.Serialization;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
@@ -29,6 +30,17 @@ internal sealed class KeyspacesState : IVersioned
     /// <summary>The links by which keyspaces follow other systems, or null.</summary>
     [Id(5)] public List<FollowLink>? Links { get; set; }
 
+    /// <summary>
+    /// The operator's settings that a keyspace's own administrator has replaced, with version 0 if none were stored, or null.
+    /// </summary>
+    /// <remarks>A silo that does not know this field drops it. All stored limits then count as the operator's, which allows less.</remarks>
+    [Id(6)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Dictionary<string, KeyspaceSettings>? OperatorSettings { get; set; }
+
+    /// <summary>Returns whether only the silos' configuration limits what a keyspace's own administrator has stored.</summary>
+    public bool YieldsToConfiguration(string keyspace) => OperatorSettings?.GetValueOrDefault(keyspace) is { Version: 0 };
+
     public FollowLink? FindLink(string name) => Links?.Find(link => link.Name == name);
 
     /// <summary>Returns the link that makes a keyspace read-only, or null.</summary>
@@ -55,12 +67,23 @@ internal sealed class KeyspacesState : IVersioned
     }
 
     /// <summary>Returns a copy with the next version, for the caller to change.</summary>
-    public KeyspacesState Next() =>
-        new() { Version = Version + 1, Keyspaces = new(Keyspaces, StringComparer.Ordinal), Routing = Routing, Indexes = Indexes, Links = Links };
+    public KeyspacesState Next() => new()
+    {
+        Version = Version + 1,
+        Keyspaces = new(Keyspaces, StringComparer.Ordinal),
+        Routing = Routing,
+        Indexes = Indexes,
+        Links = Links,
+        OperatorSettings = OperatorSettings,
+    };
 
     /// <summary>Returns the next version of this state, with another routing.</summary>
-    public KeyspacesState With(RoutingState routing) =>
-        new() { Version = Version + 1, Keyspaces = Keyspaces, Routing = routing, Indexes = Indexes, Links = Links };
+    public KeyspacesState With(RoutingState routing)
+    {
+        KeyspacesState next = Next();
+        next.Routing = routing;
+        return next;
+    }
 
     /// <inheritdoc/>
     IMovable IMovable.ReplacedBy(RecordMark mark) => new KeyspacesState { Version = Version, Moved = [mark.Store, mark.Tag, mark.CopyTag] };

@@ -85,7 +85,7 @@ internal sealed class ControlMethods(
                 return Write(await Settings.GetKeyspaceSettingsAsync(keyspace), Json.KeyspaceSettings);
             case ControlMethod.SetKeyspaceSettings:
                 CheckSettings(nameof(IKeyspaceSettingsGrain.SetKeyspaceSettingsAsync), keyspace, call.Settings);
-                return Write(await Settings.SetKeyspaceSettingsAsync(keyspace, call.Settings), Json.KeyspaceAnswer);
+                return Write(await Settings.SetAsUserAsync(gate.Identify(caller), keyspace, call.Settings), Json.KeyspaceAnswer);
             case ControlMethod.GetIndexes:
                 CheckIndexes(nameof(IIndexGrain.GetIndexesAsync), keyspace, true);
                 return Write(await Indexes.GetIndexesAsync(keyspace, withUniqueness: true), Json.ByteArrayArray);

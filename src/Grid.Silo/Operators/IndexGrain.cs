@@ -97,7 +97,7 @@ internal sealed class IndexGrain(
     /// <summary>Returns whether a user of a keyspace declares an index that exists, as applications do when they start.</summary>
     internal async Task<bool> IsRedeclarationAsync(KnownUser? user, string? keyspace, byte[]? definition) =>
         user is not null && keyspace is not null && definition is not null
-        && !user.Everywhere.HasFlag(GridPermissions.Administer)
+        && !user.On(Encoding.UTF8.GetBytes(keyspace)).HasFlag(GridPermissions.Administer)
         && user.EffectiveOn(Encoding.UTF8.GetBytes(keyspace)).HasFlag(GridPermissions.View)
         && IndexDefinition.Decode(definition) is { Unique: null } declared
         && IndexRules.Decode((await keyspaces.InspectAsync()).State).GetValueOrDefault(keyspace, []).Contains(declared);

@@ -2,8 +2,10 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Keyspaces;
 using Grid.Security;
+using Grid.Security.Users;
 using Grid.Silo.Keyspaces;
 using Orleans.Concurrency;
+using Orleans.Serialization.Invocation;
 
 namespace Grid.Silo.Operators;
 
@@ -14,7 +16,14 @@ internal sealed class KeyspaceSettingsGrain(ClusterKeyspaces keyspaces, RoutingC
 {
     public const string TypeName = "grid-keyspace-settings";
 
-    public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, typeof(IKeyspaceSettingsGrain));
+    public Task Invoke(IIncomingGrainCallContext context)
+    {
+        bool isChange = context.MethodName is nameof(SetKeyspaceSettingsAsync);
+        return gate.CheckAsync(context, typeof(IKeyspaceSettingsGrain), isChange ? SetAsync : null);
+
+        async Task SetAsync(KnownUser user) => context.Response = Response.FromResult(
+            await SetAsUserAsync(user, (string)context.Request.GetArgument(0)!, (KeyspaceSettings?)context.Request.GetArgument(1)));
+    }
 
     public async Task<KeyspaceSettings> GetKeyspaceSettingsAsync(string keyspace)
     {
@@ -37,5 +46,17 @@ internal sealed class KeyspaceSettingsGrain(ClusterKeyspaces keyspaces, RoutingC
         }
 
         return await keyspaces.ChangeAsync(keyspace, settings);
+    }
+
+    /// <summary>Changes the settings for a user who administers the keyspace, or for any client if the user is null.</summary>
+    internal Task<KeyspaceAnswer> SetAsUserAsync(KnownUser? user, string keyspace, KeyspaceSettings? settings)
+    {
+        if (user is null || user.Everywhere.HasFlag(GridPermissions.Administer))
+            return SetKeyspaceSettingsAsync(keyspace, settings);
+        Checks.KeyspaceName(keyspace);
+        return keyspaces.ChangeSettingsAsync(keyspace, (state, options) =>
+            DelegatedSettings.FindDenied(state, options, keyspace, settings) is { } action
+                ? throw gate.Denied(user, action, UserGrant.For(keyspace: null, GridPermissions.Administer))
+                : DelegatedSettings.Change(state, options, keyspace, settings));
     }
 }

@@ -153,8 +153,10 @@ internal sealed class TopicSession(ITopicBus bus, RetentionBudget budget, TimePr
             return null;
         string action = $"{(needed == GridPermissions.Write ? "publish" : "subscribe")} to topic '{Encoding.UTF8.GetString(filter.Name)}'";
         onDenied(_user.Name, action);
+        UserGrant grant = UserGrant.ForTopic(filter.Name, filter.IsPattern, needed);
         return new GridAccessDeniedException(
-            $"User '{_user.Name}' does not have permission to {action}. An administrator can grant it with 'grid user grant --add'.");
+            $"User '{_user.Name}' does not have permission to {action}, which needs '{grant}'. " +
+            "An administrator can grant it with 'grid user grant --add'.");
     }
 
     private void Add(TopicDelivery delivery)

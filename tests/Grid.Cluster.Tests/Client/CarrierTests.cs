@@ -105,23 +105,25 @@ public sealed class CarrierTests
         KeyspaceSettings stored = await inside.ConfigureKeyspaceAsync("orders", new KeyspaceSettings { EntriesMax = 1000 }, Token);
         Assert.Equal(stored, await outside.GetKeyspaceSettingsAsync("orders", Token));
         await DeniedAsync(
-            "call GetKeyspaceSettingsAsync on keyspace 'secrets', which needs 'secrets=view'",
+            "call GetKeyspaceSettingsAsync on keyspace 'secrets', which needs 'secrets=read'",
             async () => await outside.GetKeyspaceSettingsAsync("secrets", Token));
         await DeniedAsync(
-            "call SetKeyspaceSettingsAsync of grid-keyspace-settings, which needs '*=administer'",
+            "call SetKeyspaceSettingsAsync on keyspace 'orders', which needs 'orders=administer'",
             async () => await outside.ConfigureKeyspaceAsync("orders", settings: null, Token));
 
         IKeyspace<int, Item> items = outside.GetKeyspace<int, Item>("items");
         KeyspaceIndex index =
             await inside.GetKeyspace<int, Item>("items").CreateIndexAsync(static item => item.Price, cancellationToken: Token);
         Assert.Equal(index, await items.CreateIndexAsync(static item => item.Price, cancellationToken: Token));
-        await DeniedAsync("call SetIndexAsync of grid-indexes, which needs '*=administer'", async () =>
+        await DeniedAsync("call SetIndexAsync on keyspace 'items', which needs 'items=administer'", async () =>
             await items.DropIndexAsync(index.Name, Token));
 
         await using ITopicSubscription<int> news = await outside.GetTopic<int>("news").SubscribeAsync(Token);
         Assert.Equal(1, await outside.GetTopic<int>("news").PublishAsync(7, Token));
         Assert.Equal(7, (await news.FirstAsync(Token)).Value);
-        await DeniedAsync("publish to topic 'secrets'", async () => await outside.GetTopic<int>("secrets").PublishAsync(7, Token));
+        await DeniedAsync(
+            "publish to topic 'secrets', which needs 'topic/secrets=write'",
+            async () => await outside.GetTopic<int>("secrets").PublishAsync(7, Token));
 
         static async Task DeniedAsync(string what, Func<Task> call) => Assert.StartsWith(
             $"User 'shop' does not have permission to {what}.",

@@ -49,8 +49,8 @@ public sealed class NestedCommandTests : IDisposable
     [Theory]
     [InlineData("1 readable s default SADD,s,x default SCARD,s", ":1\r\n:2\r\n")]
     [InlineData("1 default s default INCR,s", "kind of value\r\n")]
-    [InlineData("1 readable s readable SADD,s,x", "'Write' on keyspace 'readable'\r\n")]
-    [InlineData("1 secret s", "'Read' on keyspace 'secret'\r\n")]
+    [InlineData("1 readable s readable SADD,s,x", "the grant 'readable=write'\r\n")]
+    [InlineData("1 secret s", "the grant 'secret=read'\r\n")]
     [InlineData("2 default s", "syntax error\r\n")]
     public void A_trial_reports_replies_and_errors_and_changes_nothing(string arguments, string end)
     {

@@ -20,8 +20,10 @@ internal static class InitFiles
 
     private static string _directory = "";
 
-    /// <summary>The administrator's credentials.</summary>
-    public static string[] ClientArguments =>
+    /// <summary>The credentials of the running test's user.</summary>
+    public static string[] ClientArguments => GuideUsers.LogIn(GuideUsers.Current, AdministratorArguments);
+
+    private static string[] AdministratorArguments =>
     [
         .. Read(Path.Combine(_directory, "grid-cluster", "admin"), "silo.json")
             .Where(static argument => argument.StartsWith("--Security:", StringComparison.Ordinal)),

@@ -9,15 +9,14 @@ using Xunit;
 
 namespace Grid.Examples.Running;
 
-/// <summary>The cluster from <c>grid init</c> that the examples of clients share, and the administrator's client.</summary>
+/// <summary>The cluster from <c>grid init</c> that the examples of clients share. Each connects as the user of its guide.</summary>
 public sealed class RunningGrid : IAsyncLifetime
 {
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("grid-examples-");
     private RunningProgram[] _silos = [];
-    private RunningProgram? _client;
 
-    /// <summary>The client.</summary>
-    public IGrid Grid => _client!.Grid;
+    /// <summary>The client of the running test's user.</summary>
+    public IGrid Grid => GuideUsers.GridOf(GuideUsers.Current);
 
     internal IPEndPoint[] Gateways => [.. _silos.Select(static silo => silo.Gateway)];
 
@@ -29,14 +28,14 @@ public sealed class RunningGrid : IAsyncLifetime
         // Silos remember their peers in this folder by port and cluster name. A private folder keeps out the peers of other tests.
         Environment.SetEnvironmentVariable("XDG_DATA_HOME", _data.FullName);
         await InitFiles.CreateAsync(_data.FullName);
-        _silos = await Program.StartClusterAsync(RunSiloAsync, []);
-        _client = await Program.StartAsync(RunClientAsync, ClientArguments);
+        string[] redis = [$"--Grid:RespPort={GuideUsers.RedisPort}", "--Grid:RespKeyspaceEvents=KA"];
+        _silos = await Program.StartClusterAsync(RunSiloAsync, redis);
+        await GuideUsers.StartAsync(_data.FullName, Gateways, ClientArguments);
     }
 
     public async ValueTask DisposeAsync()
     {
-        if (_client is not null)
-            await _client.DisposeAsync();
+        await GuideUsers.StopAsync();
         await Program.StopClusterAsync(_silos);
         _data.Delete(recursive: true);
     }
@@ -44,15 +43,9 @@ public sealed class RunningGrid : IAsyncLifetime
     private static Task RunSiloAsync(string[] args)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
+        builder.Configuration["Grid:RespAddress"] = builder.Configuration["Silo:Address"];
         Transactions.Register(builder);
         builder.UseOrleans(static silo => silo.AddGridGrainStorageAsDefault().AddGridDurableStreams("events"));
-        return builder.Build().RunAsync();
-    }
-
-    private static Task RunClientAsync(string[] args)
-    {
-        HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
-        builder.AddGridClient();
         return builder.Build().RunAsync();
     }
 }

@@ -140,7 +140,7 @@ public sealed class FunctionTests : IDisposable
     {
         _rig.SetUsers("reader default=read");
         Assert.Matches(
-            @"^\+OK \$-1 -NOPERM .*'default'.* -NOPERM .*'grid.functions' -NOPERM .*'grid.functions'$",
+            @"^\+OK \$-1 -NOPERM .*'default=write'.* -NOPERM .*'grid.functions=\w+' -NOPERM .*'grid.functions=\w+'$",
             _second.Call("AUTH reader reader", "FCALL peek 1 a get", "FCALL add 1 a 1", "FUNCTION FLUSH", "FUNCTION DUMP"));
     }
 

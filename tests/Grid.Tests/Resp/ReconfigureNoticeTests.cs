@@ -16,7 +16,8 @@ public sealed class ReconfigureNoticeTests
         other.Call("PSUBSCRIBE *");
         first.SetUsers("shop default=read");
         RespRig.Client client = first.Connect();
-        Assert.StartsWith("+OK -NOPERM", client.Call("AUTH shop shop", "SUBSCRIBE __Booksleeve_MasterChanged"), StringComparison.Ordinal);
+        Assert.Equal(
+            "+OK *3 $9 subscribe $26 __Booksleeve_MasterChanged :1", client.Call("AUTH shop shop", "SUBSCRIBE __Booksleeve_MasterChanged"));
         ReconfigureNotices notices = new(first.Server);
         RespNode local = first.Node.Topology.Local;
 
@@ -38,5 +39,21 @@ public sealed class ReconfigureNoticeTests
 
             return seconds;
         }
+    }
+
+    /// <summary>A message on that channel makes clients reconnect, and one with a prefix is an ordinary topic.</summary>
+    [Fact]
+    public void The_channel_gives_no_access_to_a_topic()
+    {
+        using RespRig rig = new();
+        rig.SetUsers("shop default=read", "boss *=all");
+        RespRig.Client shop = rig.Connect();
+        Assert.Equal(
+            "+OK -NOPERM This user lacks the grant 'topic/__Booksleeve_MasterChanged=write'",
+            shop.Call("AUTH shop shop", "PUBLISH __Booksleeve_MasterChanged *"));
+        Assert.EndsWith(":1", shop.Call("SUBSCRIBE bank.__Booksleeve_MasterChanged"), StringComparison.Ordinal);
+
+        Assert.Equal("+OK :0", rig.Connect().Call("AUTH boss boss", "PUBLISH bank.__Booksleeve_MasterChanged secret"));
+        Assert.Empty(shop.Read());
     }
 }

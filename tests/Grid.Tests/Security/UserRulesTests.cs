@@ -28,7 +28,14 @@ public sealed class UserRulesTests
     [InlineData("a*b=read", null)]
     [InlineData("orders=reed", null)]
     [InlineData("orders=127", null)]
-    [InlineData("orders=administer", null)]
+    [InlineData("orders=view", null)]
+    [InlineData("orders*=administer,data", "orders*=data,administer")]
+    [InlineData("scope/shop.*=all", "scope/shop.*=data")]
+    [InlineData("scope/shop=data", null)]
+    [InlineData("scope/*=data", null)]
+    [InlineData("scope/topic/*=data", null)]
+    [InlineData("redis/shop.cache=data", "redis/shop.cache=data")]
+    [InlineData("redis/shop.*=data", null)]
     public void Grants_are_read_and_written(string text, string? expected)
     {
         UserGrant? grant = UserGrant.Parse(text, out string? problem);

@@ -6,6 +6,7 @@ using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Resp.Scripting.Runtime;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Scripting.Libraries;
 
@@ -136,7 +137,7 @@ internal static class ScriptedCommands
         if (isSharded && channel.AsSpan().IndexOf("\r\n"u8) >= 0)
             return "ERR A script can't publish to a shard channel whose name has a line break";
         if (!topics.MayPublish(run.Context.Principal, channel))
-            return "NOPERM This user lacks the permission 'Write' on the topic";
+            return $"NOPERM This user lacks the grant '{UserGrant.ForTopic(channel, isPattern: false, GridPermissions.Write)}'";
         run.Messages.Add((channel, payload, isSharded));
         reply.Integer(topics.CountReceivers(channel, isSharded));
         return null;

@@ -73,11 +73,16 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
 
     /// <summary>Returns the keyspace of each database.</summary>
     /// <exception cref="CommandException">This silo may not have the setting that the port used.</exception>
-    public string[] GetDatabases() => options() is var settings && (settings.RespPort != 0 || settings.RespDatabases.Length > 0)
-        ? settings.RespKeyspaces
-        : throw new CommandException(
-            "ERR The script runs on a silo without a Redis port, which doesn't know the databases. " +
-            "Set Grid:RespDatabases on all silos, if only to 0=default");
+    public string[] GetDatabases()
+    {
+        if (context.RedisKeyspace is { } own)
+            return [own];
+        return options() is var settings && (settings.RespPort != 0 || settings.RespDatabases.Length > 0)
+            ? settings.RespKeyspaces
+            : throw new CommandException(
+                "ERR The script runs on a silo without a Redis port, which doesn't know the databases. " +
+                "Set Grid:RespDatabases on all silos, if only to 0=default");
+    }
 
     /// <summary>Returns the number that <c>tostring</c> shows for an object. Scripts use such text as a unique key.</summary>
     public int AddressOf(object value)

@@ -43,7 +43,7 @@ internal static class UserChanges
         [.. existing.Select(static user => user.Name).Except([caller, .. declared.Select(static user => user.Name)])];
 
     private static bool AllowsAdministration(string grant) =>
-        UserGrant.Parse(grant, out _) is { } parsed && parsed.Permissions.HasFlag(GridPermissions.Administer);
+        UserGrant.Parse(grant, out _) is { Keyspaces: "*" } parsed && parsed.Permissions.HasFlag(GridPermissions.Administer);
 
     private static UserChange Add(DeclaredUser user)
     {

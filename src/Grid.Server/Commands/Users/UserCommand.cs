@@ -218,8 +218,9 @@ internal static class UserCommand
     {
         Arity = arity,
         Description = "Permissions on a keyspace, on a prefix ('orders*') or on all keyspaces ('*'): read, write, delete, scan, or data " +
-            "for all four; lease lets a reader use the leased cache. Only with '*': view, export, administer, or all for everything. " +
-            "Example: orders=read,write.",
+            "for all four; lease lets a reader use the leased cache; administer allows indexes and settings. Only with '*': view, " +
+            "export, administer for the cluster, or all for everything. Other names: topic/NAME, lock/NAME, scope/PREFIX* for everything " +
+            "of one application, and redis/KEYSPACE for the user's Redis database. Example: 'scope/shop.*=data,administer'.",
     };
 
     /// <exception cref="CommandException">A grant is malformed.</exception>

@@ -56,8 +56,9 @@ internal static class UserRules
         foreach (UserRecord user in restored)
         {
             string? problem = !IsName(user.Name) ? NamesAre
-                : user.Grants.Count > GrantsMax ? $"a user can have at most {GrantsMax} grants"
-                : FindProblem(user.Password.Length > 0 ? user.Password : null, user.Grants) ?? FindProblem(user.OldPassword, []);
+                : FindProblem(user)
+                ?? FindProblem(user.Password.Length > 0 ? user.Password : null, user.Grants)
+                ?? FindProblem(user.OldPassword, []);
             if (problem is not null)
                 return Not(problem);
         }
@@ -116,8 +117,10 @@ internal static class UserRules
     {
         UserGrant[] revoked = [.. edit.Revoked.Select(static text => UserGrant.Parse(text, out _)!)];
         user.Grants = [.. user.Grants.Concat(edit.Granted).Select(grant => Subtract(grant, revoked)).OfType<string>().Distinct()];
-        UserGrant? remaining = user.Grants.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>()
-            .FirstOrDefault(grant => revoked.Any(grant.Overlaps));
+
+        // Revoking a Redis keyspace returns the user to the port's databases, and a scope can still cover that keyspace.
+        UserGrant? remaining = Parse(user.Grants)
+            .FirstOrDefault(grant => revoked.Any(one => one.RedisKeyspace is null && grant.Overlaps(one)));
         return remaining is null ? null : $"user '{user.Name}' would keep a revoked permission through '{remaining}'; revoke it there too";
     }
 
@@ -134,9 +137,18 @@ internal static class UserRules
     }
 
     private static (UserRecord[] Next, string? Problem) Replace(IReadOnlyList<UserRecord> users, UserRecord user) =>
-        user.Grants.Count > GrantsMax
-            ? Not($"a user can have at most {GrantsMax} grants")
-            : Checked([.. users.Where(known => known.Name != user.Name), user]);
+        FindProblem(user) is { } problem ? Not(problem) : Checked([.. users.Where(known => known.Name != user.Name), user]);
+
+    private static string? FindProblem(UserRecord user)
+    {
+        if (user.Grants.Count > GrantsMax)
+            return $"a user can have at most {GrantsMax} grants";
+        string[] keyspaces = [.. Parse(user.Grants).Select(static grant => grant.RedisKeyspace).OfType<string>().Distinct()];
+        return keyspaces.Length > 1 ? $"a user can have only one Redis keyspace, not {string.Join(" and ", keyspaces)}" : null;
+    }
+
+    private static IEnumerable<UserGrant> Parse(IEnumerable<string> grants) =>
+        grants.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>();
 
     /// <summary>Ensures that at least one user is an administrator.</summary>
     private static (UserRecord[] Next, string? Problem) Checked(UserRecord[] next) => next.Any(static user => new KnownUser(user).Everywhere.HasFlag(GridPermissions.Administer))
