@@ -59,6 +59,9 @@ internal sealed class RemoteView(ulong seed)
     /// <summary>Whether the last evaluation had no miss, and was not a step of a scout.</summary>
     public bool IsComplete => !_hasMissed && !Scouts.IsScouting;
 
+    /// <summary>Whether the current evaluation has had a miss.</summary>
+    public bool HasMissed => _hasMissed;
+
     /// <summary>A number that increases whenever a command reads a guess, and only in a void evaluation.</summary>
     public long Misses { get; private set; }
 

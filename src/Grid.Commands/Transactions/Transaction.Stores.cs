@@ -35,6 +35,9 @@ internal sealed partial class Transaction
         _guesses = 0;
     }
 
+    /// <summary>A number that grows with each read of something that has not been fetched. It is 0 until the first one.</summary>
+    internal long MissCount => (Remote is { HasMissed: true } view ? view.Misses : 0) + (Misses?.Count ?? 0);
+
     /// <summary>Counts a command of a void evaluation.</summary>
     /// <exception cref="CommandException">The evaluation must end.</exception>
     internal void CountGuess()

@@ -20,6 +20,9 @@ internal sealed class ScriptBudget
     private const int BytesPerStep = 32;
     private const int LongText = 256;
 
+    /// <summary>The least work that a void evaluation may do between two misses.</summary>
+    private const int MinStepsOnGuess = 64 * StepsPerCheck;
+
     private CommandContext? _context;
     private int _maxMs;
     private long _maxBytes;
@@ -28,6 +31,9 @@ internal sealed class ScriptBudget
     private long _startedAt;
     private TimeSpan _longestInterval;
     private long _steps;
+    private long _validSteps;
+    private long _stepsSinceMiss;
+    private long _misses;
     private double? _registrationEndMs;
 
     /// <summary>The time since the start, as of the last check.</summary>
@@ -53,6 +59,8 @@ internal sealed class ScriptBudget
         (_context, _maxMs, _maxBytes, _registrationEndMs) = (context, limits.MaxScriptMs, limits.MaxScriptBytes, null);
         (_time, _steps, Elapsed, _longestInterval) = (time, 0, TimeSpan.Zero, TimeSpan.Zero);
         RemainingSteps = long.MaxValue;
+        _validSteps = 0;
+        _misses = 0;
         (_allocatedBefore, _startedAt) = (GC.GetAllocatedBytesForCurrentThread(), time.GetTimestamp());
     }
 
@@ -86,7 +94,7 @@ internal sealed class ScriptBudget
         TimeSpan elapsed = _time!.GetElapsedTime(_startedAt);
         if (elapsed - Elapsed > _longestInterval)
             _longestInterval = elapsed - Elapsed;
-        if ((RemainingSteps -= _steps) < 0)
+        if ((RemainingSteps -= _steps) < 0 || SpinsOnGuess())
             throw CommandException.NotFetched();
         (Elapsed, _steps) = (elapsed, 0);
         if (AllocatedBytes + plannedBytes > _maxBytes)
@@ -97,6 +105,21 @@ internal sealed class ScriptBudget
             throw Exceeded($"run for at most {_maxMs} ms", nameof(IRespSettings.MaxScriptMs));
         _context!.YieldIfNeeded();
         CallMemory.Check(plannedBytes);
+    }
+
+    /// <summary>A guess can make a loop endless that runs no command. The limit keeps the cost below that of another evaluation.</summary>
+    private bool SpinsOnGuess()
+    {
+        long misses = _context!.Transaction.MissCount;
+        if (misses == 0)
+        {
+            _validSteps += _steps;
+            return false;
+        }
+
+        _stepsSinceMiss = misses == _misses ? _stepsSinceMiss + _steps : 0;
+        _misses = misses;
+        return _stepsSinceMiss > Math.Max(MinStepsOnGuess, _validSteps);
     }
 
     private static CommandException Exceeded(string limit, string setting) =>

@@ -61,6 +61,17 @@ public sealed class CollectionLoopTests(ITestOutputHelper output)
         Assert.InRange(sparse.Allocated, 0, 2 * small.Allocated);
     }
 
+    /// <summary>The clock of the script's time limit never advances, so only the end of the void evaluation ends the first loop.</summary>
+    [Fact]
+    public void A_loop_without_commands_that_is_endless_only_on_a_guess_ends()
+    {
+        const string Script = "local v = redis.call('HGET', 'c', '000007') local n = 0 while v ~= '8' do n = n + 1 end return n";
+        using ShardedRig rig = CreateRig("hash", size: 10, isOneShard: false);
+        using ShardedRig local = CreateRig("hash", size: 10, isOneShard: true);
+
+        Assert.Equal(local.Run("EVAL", Script, "0"), rig.Run("EVAL", Script, "0"));
+    }
+
     private static string[] Add(string type, int i)
     {
         // The order of the members is unrelated to that of their scores.
