@@ -177,8 +177,8 @@ internal sealed class ShardReader : IShardSubscriber
     public OperationFlags Flags =>
         (Reader.WithValues ? default : OperationFlags.KeysOnly) | (Reader.WithEvents ? OperationFlags.WithEvents : default);
 
-    /// <summary>Whether the primary accepts a <see cref="SharedPoll"/>, by the last result. Only the feed's loop uses it.</summary>
-    public bool CanSharePoll { get; set; }
+    /// <summary>False from a <see cref="SharedPoll"/> that was of no use until the next result. Only the feed's loop uses it.</summary>
+    public bool CanSharePoll { get; set; } = true;
 
     /// <summary>Whether the buffer can take another page.</summary>
     public bool WantsMore
@@ -255,8 +255,6 @@ internal sealed class ShardReader : IShardSubscriber
     /// <summary>Reports silence once per interval while the shard does not respond.</summary>
     public void ReportSilence(long receivedAtMs, long nowMs)
     {
-        // The next primary may run an older version, which would hold a shared poll until its timeout.
-        CanSharePoll = false;
         lock (_lock)
         {
             if (Reader.SilentAfterMs == 0 || _reportsSilence || nowMs - Math.Max(receivedAtMs, _silenceReportedAtMs) < Reader.SilentAfterMs)

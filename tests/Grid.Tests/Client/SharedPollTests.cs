@@ -55,6 +55,19 @@ public sealed class SharedPollTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task New_watches_share_a_poll_before_their_first_result()
+    {
+        _shard.Do(Op.Set("_"));
+        ChangePosition start = await _client.GetKeyspace("ks").GetPositionAsync(cancellationToken: Token);
+        Watch[] watches = [.. Enumerable.Range(0, 200).Select(index => Start($"{index}:", start))];
+        await _shard.WaitUntilHoldingAsync(polls: 1);
+
+        Assert.InRange(_shard.Polls, 1, 1 + watches.Length);
+        _shard.Do(Op.Set("199:a"));
+        Assert.Equal("199:a", await watches[^1].NextAsync());
+    }
+
+    [Fact]
     public async Task Each_watch_receives_exactly_its_changes_although_prefixes_overlap_and_consumers_lag()
     {
         string[] prefixes = ["a", "ab", "ab", "abc", "b", "ba", "cc", new string('c', PrefixList.MaxBytes)];
