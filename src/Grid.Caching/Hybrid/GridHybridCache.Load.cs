@@ -154,17 +154,17 @@ internal sealed partial class GridHybridCache
         }
 
         CachedEntry created = await create(marks, token).ConfigureAwait(false);
-        if (created.Refusal is not null)
+
+        // With leases, only a version proves that the key has not changed (rule H3).
+        bool isLeased = _isLeased;
+        if (created.Refusal is not null || (isLeased && version == 0))
         {
             if (!reads)
                 await RemovePreviousAsync(key, policy, token).ConfigureAwait(false);
             return created;
         }
 
-        // With leases, only a version proves that the key has not changed (rule H3).
-        if (_isLeased && reads && version == 0)
-            return created;
-        SetOptions condition = !reads ? default : version != 0 ? SetOptions.IfVersion(version) : SetOptions.IfAbsent;
+        SetOptions condition = !reads && !isLeased ? default : version != 0 ? SetOptions.IfVersion(version) : SetOptions.IfAbsent;
         if (policy.WritesToGrid && Encode(key, created) is { } bytes)
             await StoreAsync(key, before, created, bytes, condition, policy, token).ConfigureAwait(false);
         else
@@ -211,6 +211,7 @@ internal sealed partial class GridHybridCache
     /// <summary>
     /// Stores a factory's result unless the entry has changed. A failure is only logged, so the caller still gets the value.
     /// </summary>
+    /// <remarks>If a forced load meets a change, either value can be the outdated one, so it leaves neither.</remarks>
     private async ValueTask StoreAsync(
         string key, LocalCacheLevel<CachedEntry>.Stamp before, CachedEntry created, PooledBuffer entry, SetOptions condition,
         EntryPolicy policy, CancellationToken token)
@@ -220,6 +221,8 @@ internal sealed partial class GridHybridCache
             SetResult set = await _grid.SetAsync(key, entry, condition with { TimeToLive = policy.Expiration }, token).ConfigureAwait(false);
             if (set.Applied)
                 Keep(key, before, created, set.Version, policy.LocalLifetime(policy.Expiration));
+            else if (policy.Has(HybridCacheEntryFlags.DisableDistributedCacheRead))
+                await RemoveAsync(key, token).ConfigureAwait(false);
         }
         catch (GridException notStored)
         {

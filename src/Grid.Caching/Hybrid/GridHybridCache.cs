@@ -11,8 +11,8 @@ namespace Grid.Caching.Hybrid;
 /// <summary>A <c>HybridCache</c> with the grid as its second level, and a first level that its changes or leases keep current.</summary>
 /// <remarks>
 /// Thread-safe. A factory's result is stored only if the entry is unchanged since before the factory ran, and it carries the marks that its
-/// tags had then. The exception is a load with <c>DisableDistributedCacheRead</c>: as in .NET's cache, it stores its result
-/// unconditionally, because its purpose is to replace the current value.
+/// tags had then. The exception is a load with <c>DisableDistributedCacheRead</c> in a keyspace without leases: as in .NET's cache, it
+/// stores its result unconditionally, because its purpose is to replace the current value.
 /// </remarks>
 internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, IDisposable
 {

@@ -69,6 +69,11 @@ public sealed class HolderKindTests
             Assert.Equal(row, await ReadAsync(key));
         }
 
+        // A forced load must not store the row that it has read before a removal.
+        HybridCacheEntryOptions forced = new() { Flags = HybridCacheEntryFlags.DisableDistributedCacheRead };
+        await reader.GetOrCreateAsync("forced", ReadBeforeChangeAsync, forced, cancellationToken: Token);
+        Assert.Equal(row, await ReadAsync("forced"));
+
         await cluster.Grid.ConfigureKeyspaceAsync(Hybrid, null, Token);
         await Until.TrueAsync("the reader watches again", () => !((GridHybridCache)reader).IsLeased);
         await Until.AnswersAsync("the first level works again", () => IsHitAsync("last"));
@@ -78,6 +83,13 @@ public sealed class HolderKindTests
 
         ValueTask<int> ReadAsync(string key) =>
             reader.GetOrCreateAsync(key, _ => new ValueTask<int>(row), tags: [key], cancellationToken: Token);
+
+        async ValueTask<int> ReadBeforeChangeAsync(CancellationToken token)
+        {
+            int read = row++;
+            await writer.RemoveAsync("forced", token);
+            return read;
+        }
 
         async Task<bool> IsHitAsync(string key)
         {
