@@ -16,6 +16,9 @@ internal readonly record struct EntryExpiry(long WindowMs, long EndUnixMs)
     /// <summary>The size of the header: both numbers, little-endian.</summary>
     public const int Length = 2 * sizeof(long);
 
+    /// <summary>More than any time or duration of .NET in milliseconds. Both numbers of a text exceed it.</summary>
+    private const long MaxMs = 1L << 52;
+
     /// <summary>Converts the options of <see cref="IDistributedCache"/>.</summary>
     /// <exception cref="ArgumentOutOfRangeException">
     /// The absolute expiry is in the past. As in .NET's caches, the exception names the option.
@@ -34,8 +37,19 @@ internal readonly record struct EntryExpiry(long WindowMs, long EndUnixMs)
     }
 
     /// <summary>Reads the header of an entry.</summary>
-    public static EntryExpiry Read(ReadOnlySpan<byte> entry) =>
-        new(BinaryPrimitives.ReadInt64LittleEndian(entry), BinaryPrimitives.ReadInt64LittleEndian(entry[sizeof(long)..]));
+    /// <exception cref="GridSerializationException">The entry has no valid header.</exception>
+    public static EntryExpiry Read(ReadOnlySpan<byte> entry)
+    {
+        if (entry.Length >= Length
+            && BinaryPrimitives.ReadInt64LittleEndian(entry) is >= 0 and < MaxMs and var window
+            && BinaryPrimitives.ReadInt64LittleEndian(entry[sizeof(long)..]) is ((> -MaxMs and < MaxMs) or long.MaxValue) and var end)
+        {
+            return new(window, end);
+        }
+
+        throw new GridSerializationException(
+            "The entry was not written through IDistributedCache. Remove it, and keep other data out of the cache's keyspace.");
+    }
 
     /// <summary>Writes the header of an entry, and returns its time to live; null if that exceeds the grid's limit.</summary>
     public TimeSpan? Write(Span<byte> entry, DateTimeOffset now)

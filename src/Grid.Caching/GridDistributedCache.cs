@@ -43,7 +43,7 @@ internal sealed partial class GridDistributedCache(
         ValueWriter value = new(destination);
         bool found = await _entries.GetAsync(BytesOf(key), value, cancellationToken: token).ConfigureAwait(false);
         // This overload does not return the expiry time, so a sliding entry needs a second request, and rarely a third.
-        if (value.Expiry is { WindowMs: > 0 } expiry)
+        if (found && value.Expiry is { WindowMs: > 0 } expiry)
         {
             GridExpiry stored = await _entries.GetExpiryAsync(BytesOf(key), cancellationToken: token).ConfigureAwait(false);
             if (expiry.IsDue(stored.ExpiresAt, _time.GetUtcNow()))

@@ -8,8 +8,9 @@ internal sealed class ValueWriter(IBufferWriter<byte> destination) : IBufferWrit
     private readonly byte[] _expiry = new byte[EntryExpiry.Length];
     private int _length;
 
-    /// <summary>The entry's header; the default value if there was no entry.</summary>
-    public EntryExpiry Expiry => EntryExpiry.Read(_expiry);
+    /// <summary>The header of the entry that was found.</summary>
+    /// <inheritdoc cref="EntryExpiry.Read" path="/exception"/>
+    public EntryExpiry Expiry => EntryExpiry.Read(_expiry.AsSpan(0, _length));
 
     private bool IsAtValue => _length == _expiry.Length;
 

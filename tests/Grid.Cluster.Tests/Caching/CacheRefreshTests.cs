@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Text;
 using Grid.Caching;
 using Grid.Client;
 using Grid.Testing;
@@ -30,6 +32,24 @@ public sealed class CacheRefreshTests : IDisposable
     private IKeyspace Entries => _services.GetRequiredService<IGrid>().GetKeyspace("distributed-cache");
 
     public void Dispose() => _services.Dispose();
+
+    [Theory]
+    [InlineData("abc")]
+    [InlineData("Hello world, 12345678 more text")]
+    [InlineData("""{"customer":"Ada","total":12.5}""")]
+    public async Task An_entry_of_another_writer_is_refused_and_stays_unchanged(string text)
+    {
+        byte[] value = Encoding.UTF8.GetBytes(text);
+        await Entries.SetAsync("other"u8, value, SetOptions.ExpireAfter(Window), cancellationToken: Token);
+        GridEntry<byte[]> before = await Entries.GetEntryAsync("other"u8, cancellationToken: Token);
+
+        await Assert.ThrowsAsync<GridSerializationException>(() => Cache.GetAsync("other", Token));
+        await Assert.ThrowsAsync<GridSerializationException>(() => Cache.RefreshAsync("other", Token));
+        await Assert.ThrowsAsync<GridSerializationException>(() =>
+            ((IBufferDistributedCache)Cache).TryGetAsync("other", new ArrayBufferWriter<byte>(), Token).AsTask());
+
+        Assert.Equal(before.Version, (await Entries.GetEntryAsync("other"u8, cancellationToken: Token)).Version);
+    }
 
     [Theory]
     [InlineData(0, null, null)]
