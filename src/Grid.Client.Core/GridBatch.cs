@@ -1,5 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
 using Grid.Client.Commands;
-using Grid.Client.Keyspaces;
 using Grid.Formats.Operations;
 
 namespace Grid.Client;
@@ -91,6 +91,27 @@ public sealed class GridBatch
         if (set.When != SetWhen.Always)
             Recorder.Require(channel.Origin, bytes, write.Condition, write.Version);
         _ = channel.Record(CommandEffect.Write, bytes, command, Replies.Ok, null);
+    }
+
+    /// <summary>Changes members of a JSON value.</summary>
+    /// <remarks>
+    /// The entry must exist, and the patch's conditions must hold. That is one condition of the whole batch. Unlike the others, it sees the
+    /// effects of the earlier operations.
+    /// </remarks>
+    /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
+    /// <typeparam name="TValue">The type of the keyspace's values.</typeparam>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="patch">Describes the changes. It runs once, before this method returns.</param>
+    /// <exception cref="NotSupportedException">The result could differ from that of the same changes in C#.</exception>
+    [RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+    [RequiresDynamicCode(ReflectionSupport.QueryReason)]
+    public void Patch<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, Action<GridPatch<TValue>> patch)
+        where TKey : notnull
+    {
+        BatchChannel channel = Open(keyspace, key, out byte[] bytes);
+        CommandBuilder command = new GridPatch<TValue>(channel, patch).ToCommand(bytes);
+        _ = channel.Record(CommandEffect.Write, bytes, command.Add("CONDITION"u8).Add(Recorder.NumberCondition()), Replies.Ok, null);
     }
 
     /// <summary>Deletes an entry of any type.</summary>
@@ -218,13 +239,7 @@ public sealed class GridBatch
     }
 
     private BatchChannel Open<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, out byte[] bytes)
-        where TKey : notnull
-    {
-        ArgumentNullException.ThrowIfNull(keyspace);
-        ClusterChannel origin = ClusterChannel.Of(keyspace.Bytes);
-        bytes = CommandBuilder.SerializeKey(Keyspace.Of(keyspace.Bytes).KeyFormOf<TKey>(), key);
-        return Recorder.Open(origin);
-    }
+        where TKey : notnull => Recorder.Open(ClusterChannel.Of(keyspace, key, out bytes));
 
     private void Require<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, WriteCondition condition, ulong version)
         where TKey : notnull => Recorder.Require(Open(keyspace, key, out byte[] bytes).Origin, bytes, condition, version);

@@ -1,5 +1,4 @@
 using Grid.Client.Commands;
-using Grid.Client.Keyspaces;
 
 namespace Grid.Client;
 
@@ -23,7 +22,7 @@ public static class GridNumberExtensions
         decimal delta,
         CallOptions options = default,
         CancellationToken cancellationToken = default)
-        where TKey : notnull => Open(keyspace, key, out byte[] bytes).AddAsync(bytes, delta, options, cancellationToken);
+        where TKey : notnull => ClusterChannel.Of(keyspace, key, out byte[] bytes).AddAsync(bytes, delta, options, cancellationToken);
 
     /// <summary>Adds to a <see cref="double"/>. A missing value starts at 0.</summary>
     /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
@@ -39,7 +38,7 @@ public static class GridNumberExtensions
         double delta,
         CallOptions options = default,
         CancellationToken cancellationToken = default)
-        where TKey : notnull => Open(keyspace, key, out byte[] bytes).AddAsync(bytes, delta, options, cancellationToken);
+        where TKey : notnull => ClusterChannel.Of(keyspace, key, out byte[] bytes).AddAsync(bytes, delta, options, cancellationToken);
 
     /// <summary>Adds to a <see cref="decimal"/> field. A missing field starts at 0.</summary>
     /// <typeparam name="TField">The type of the hash's fields.</typeparam>
@@ -81,14 +80,5 @@ public static class GridNumberExtensions
     {
         ArgumentNullException.ThrowIfNull(context);
         return context.Channel.AddAsync(key.Bytes, delta);
-    }
-
-    private static ClusterChannel Open<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, out byte[] bytes)
-        where TKey : notnull
-    {
-        ArgumentNullException.ThrowIfNull(keyspace);
-        ClusterChannel channel = ClusterChannel.Of(keyspace.Bytes);
-        bytes = CommandBuilder.SerializeKey(Keyspace.Of(keyspace.Bytes).KeyFormOf<TKey>(), key);
-        return channel;
     }
 }

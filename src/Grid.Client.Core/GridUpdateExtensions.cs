@@ -14,6 +14,7 @@ public static class GridUpdateExtensions
     /// backoff. An existing entry keeps its expiry and, if it is JSON, the members that <typeparamref name="TValue"/> doesn't know.
     /// To erase those, set <see cref="CallOptions.DropUnknownMembers"/>.
     /// </summary>
+    /// <remarks>For a large value or many writers, use <see cref="GridPatchExtensions.PatchAsync"/>.</remarks>
     /// <typeparam name="TKey">The type of the keys.</typeparam>
     /// <typeparam name="TValue">The type of the values.</typeparam>
     /// <param name="keyspace">The keyspace.</param>
@@ -59,7 +60,7 @@ public static class GridUpdateExtensions
 
         throw new GridConflictException(
             $"An update in keyspace '{keyspace.Name}' was not applied, because other writers changed the entry during all {maxAttempts} " +
-            "attempts. Retry later, or use a counter, a collection or a procedure for an entry with many writers.")
+            "attempts. For an entry with many writers, use PatchAsync, which never conflicts, or a counter, a collection or a procedure.")
         { Keyspace = keyspace.Name };
     }
 }

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace Grid.Client;
 
 /// <summary>One attempt of a transaction: reads of any keys, and writes that take effect together if those keys haven't changed.</summary>
@@ -43,6 +45,28 @@ public interface IGridTransaction
     /// <param name="options">The expiry. It can't have a condition: read the key instead.</param>
     void Set<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, TValue value, SetOptions options = default)
         where TKey : notnull;
+
+    /// <summary>Changes members of a JSON value when the transaction commits. The commit fails if the entry does not exist.</summary>
+    /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
+    /// <typeparam name="TValue">The type of the keyspace's values.</typeparam>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="patch">Describes the changes. It can't have a condition: use <see cref="PatchAsync"/> instead.</param>
+    [RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+    [RequiresDynamicCode(ReflectionSupport.QueryReason)]
+    void Patch<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, Action<GridPatch<TValue>> patch)
+        where TKey : notnull => throw new NotSupportedException($"{GetType()} does not implement {nameof(Patch)}.");
+
+    /// <summary>Changes members of a JSON value when the transaction commits, and returns the outcome that the patch will have.</summary>
+    /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
+    /// <typeparam name="TValue">The type of the keyspace's values.</typeparam>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="patch">Describes the changes. It runs once, before this method returns.</param>
+    [RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+    [RequiresDynamicCode(ReflectionSupport.QueryReason)]
+    ValueTask<GridPatchResult> PatchAsync<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, Action<GridPatch<TValue>> patch)
+        where TKey : notnull => throw new NotSupportedException($"{GetType()} does not implement {nameof(PatchAsync)}.");
 
     /// <summary>Deletes an entry of any type when the transaction commits.</summary>
     /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>

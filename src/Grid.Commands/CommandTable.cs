@@ -33,6 +33,7 @@ internal sealed class CommandTable
         .. ExpiryCommands.All,
         .. SortCommand.All,
         .. StringCommands.All,
+        PatchCommand.Spec,
         .. BitCommands.All,
         .. HyperLogLogCommands.All,
         .. HashCommands.All,

@@ -1,10 +1,12 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Runtime.InteropServices;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Client.TypeChanges;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
+using Grid.Formats.Patches;
 
 namespace Grid.Client.Commands;
 
@@ -42,15 +44,23 @@ internal sealed class BatchRecorder(OperationDispatcher? client = null)
 {
     private static readonly ReplyParser<GridBatchResult> Outcome = new(static (ref reply, state) =>
     {
-        if (reply.Read() is { Type: RespType.Integer } failed)
-            return new GridBatchResult(false, (int)failed.Number);
         var recorder = (BatchRecorder)state!;
+        RespValue first = reply.Read();
+        if (first.Type == RespType.Integer)
+            return new GridBatchResult(false, recorder._conditionNumbers[(int)first.Number]);
+        if (first.Type == RespType.Error)
+            return new GridBatchResult(false, int.Parse(first.Text[MemberPatch.UnmetCode.Length..], CultureInfo.InvariantCulture));
         for (int i = 0; i < recorder.Commands.Count; i++)
             recorder.Commands[i].Complete(recorder._layout.ReadReply(ref reply, i));
         return new GridBatchResult(true, null);
-    });
+    })
+    { ReadErrorCode = MemberPatch.UnmetCode };
 
     private readonly List<(ClusterChannel Origin, byte[] Key, WriteCondition Kind, ulong Version)> _conditions = [];
+
+    /// <summary>The caller's index of each of <see cref="_conditions"/>. Patches count too, but carry their own.</summary>
+    private readonly List<int> _conditionNumbers = [];
+    private int _conditionCount;
     private OperationDispatcher? _client = client;
     private BatchLayout _layout;
     private bool _isExecuted;
@@ -71,7 +81,11 @@ internal sealed class BatchRecorder(OperationDispatcher? client = null)
     {
         Admit(origin);
         _conditions.Add((origin, key, kind, version));
+        _conditionNumbers.Add(NumberCondition());
     }
+
+    /// <summary>Returns the index by which the result names the next condition.</summary>
+    public int NumberCondition() => _conditionCount++;
 
     /// <exception cref="ArgumentException">The keyspace comes from another client.</exception>
     public void CheckClient(ClusterChannel origin)

@@ -25,6 +25,16 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
         return (ClusterChannel)(own.Channel ??= new ClusterChannel(own.Calls, own.Serializer) { MemberEncoding = own.MemberEncoding });
     }
 
+    /// <summary>Returns the channel of a typed keyspace, and the bytes of one of its keys.</summary>
+    public static ClusterChannel Of<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, out byte[] bytes)
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        ClusterChannel channel = Of(keyspace.Bytes);
+        bytes = CommandBuilder.SerializeKey(Keyspaces.Keyspace.Of(keyspace.Bytes).KeyFormOf<TKey>(), key);
+        return channel;
+    }
+
     /// <summary>Returns this channel, or one with the client's defaults if the keyspace is another.</summary>
     public ClusterChannel For(string keyspace) =>
         keyspace == Keyspace ? this : new(new KeyspaceCalls(calls.Dispatcher, calls.Feeds, keyspace, options: null, calls.Near?.Cache), Serializer);

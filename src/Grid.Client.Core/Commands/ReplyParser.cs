@@ -4,7 +4,7 @@ using Grid.Formats.Commands;
 
 namespace Grid.Client.Commands;
 
-/// <summary>Reads a RESP3 reply that is not an error.</summary>
+/// <summary>Reads a RESP3 reply that is not a failure.</summary>
 internal delegate T ReplyReader<out T>(ref RespReader reply, object? state);
 
 /// <summary>Converts the reply of a command to a result or an exception. Keep it in a static field, so that a call allocates nothing.</summary>
@@ -24,6 +24,9 @@ internal sealed class ReplyParser<T>
     /// <summary>The code of an error that is a normal outcome of the command, and the result that stands for it.</summary>
     public (string Code, T Result)? Tolerated { get; init; }
 
+    /// <summary>The code of an error that is a normal outcome, and whose text the reader converts.</summary>
+    public string? ReadErrorCode { get; init; }
+
     /// <summary>This parser as a reader of operation results.</summary>
     public ResultReader<T> ResultReader { get; }
 
@@ -33,7 +36,8 @@ internal sealed class ReplyParser<T>
     /// <exception cref="GridException">The reply is an error, or it contains a value that cannot be deserialized.</exception>
     public T Parse(ReadOnlySpan<byte> reply, object? state, string keyspace)
     {
-        if (CommandErrors.Of(reply, keyspace, IsCounter) is { } error)
+        GridException? error = CommandErrors.Of(reply, keyspace, IsCounter);
+        if (error is not null && !(error is GridCommandException outcome && outcome.Code == ReadErrorCode))
             return error is GridCommandException other && other.Code == Tolerated?.Code ? Tolerated.Value.Result : throw error;
         RespReader reader = new(reply);
         try

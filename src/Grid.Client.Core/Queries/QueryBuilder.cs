@@ -8,9 +8,6 @@ namespace Grid.Client.Queries;
 /// <summary>The steps of a query so far. Each method returns a new instance.</summary>
 internal sealed record QueryBuilder
 {
-    /// <summary>Limits the work of encoding a query. The exact limits depend on the encoding, and are checked afterward.</summary>
-    private const int MaxParts = 16 * Term.MaxNodes;
-
     public string KeyPrefix { get; init; } = "";
 
     public string KeySuffix { get; init; } = "";
@@ -81,18 +78,7 @@ internal sealed record QueryBuilder
         Aggregated = Aggregated,
     };
 
-    /// <summary>Terms can share operands, so their size can be exponential in the work of translating them.</summary>
-    private bool IsOversized()
-    {
-        Stack<Term> open = new([Filter, .. Order.Select(static level => level.Term), .. Selected, .. Aggregated]);
-        for (int parts = 0; parts < MaxParts && open.TryPop(out Term? term); parts++)
-        {
-            foreach (Term operand in term.Operands)
-                open.Push(operand);
-        }
-
-        return open.Count > 0;
-    }
+    private bool IsOversized() => Term.AreOversized([Filter, .. Order.Select(static level => level.Term), .. Selected, .. Aggregated]);
 
     private QueryBuilder Unlimited() => (Offset, Limit) switch
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Grid.Client.Commands;
 using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
@@ -76,10 +77,9 @@ internal sealed class TransactionAttempt : IGridTransaction
     public ValueTask<GridValue<TValue>> GetAsync<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key)
         where TKey : notnull
     {
-        ArgumentNullException.ThrowIfNull(keyspace);
-        ClusterChannel origin = ClusterChannel.Of(keyspace.Bytes);
+        ClusterChannel origin = ClusterChannel.Of(keyspace, key, out byte[] bytes);
         _batch.Recorder.CheckClient(origin);
-        EntryName entry = new(origin.Keyspace, CommandBuilder.SerializeKey(Keyspace.Of(keyspace.Bytes).KeyFormOf<TKey>(), key));
+        EntryName entry = new(origin.Keyspace, bytes);
         lock (_lock)
         {
             if (_reservation is not null || _writes.Change(entry))
@@ -105,6 +105,29 @@ internal sealed class TransactionAttempt : IGridTransaction
         if (options.When != SetWhen.Always)
             throw new ArgumentException("A write in a transaction cannot have a condition. Read the key, and decide in code.", nameof(options));
         Record(batch => batch.Set(keyspace, key, value, options));
+    }
+
+    [RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+    [RequiresDynamicCode(ReflectionSupport.QueryReason)]
+    public void Patch<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, Action<GridPatch<TValue>> patch)
+        where TKey : notnull
+    {
+        ClusterChannel origin = ClusterChannel.Of(keyspace, key, out byte[] bytes);
+        GridPatch<TValue> changes = new(origin, patch);
+        if (changes.HasCondition)
+            throw new ArgumentException("Patch cannot report a failed condition. Use PatchAsync, and check its result.", nameof(patch));
+        CommandBuilder command = changes.ToCommand(bytes).Add("REQUIRED"u8);
+        Record(batch => batch.Recorder.Open(origin).Record(CommandEffect.Write, bytes, command, Replies.Ok, null));
+    }
+
+    [RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+    [RequiresDynamicCode(ReflectionSupport.QueryReason)]
+    public ValueTask<GridPatchResult> PatchAsync<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key, Action<GridPatch<TValue>> patch)
+        where TKey : notnull
+    {
+        ClusterChannel origin = ClusterChannel.Of(keyspace, key, out byte[] bytes);
+        _batch.Recorder.CheckClient(origin);
+        return new GridPatch<TValue>(new EnlistedChannel(this, origin), patch).SendAsync(bytes, default, default);
     }
 
     public void Delete<TKey, TValue>(IKeyspace<TKey, TValue> keyspace, TKey key)

@@ -136,8 +136,10 @@ internal sealed class UpdateScope
 
         public override void Write(T value, IBufferWriter<byte> destination)
         {
-            if (scope.Write(form, place, value, destination) is { } loss)
-                guard.OnLoss($"keyspace '{place.Keyspace}'", typeof(T), loss);
+            if (scope.Write(form, place, value, destination) is not { } loss)
+                return;
+            string remedy = place.Field is [] ? ". To change members of a JSON value and keep all others, use PatchAsync" : "";
+            guard.OnLoss($"keyspace '{place.Keyspace}'", typeof(T), loss + remedy);
         }
     }
 }

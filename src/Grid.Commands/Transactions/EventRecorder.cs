@@ -81,7 +81,7 @@ internal sealed class EventRecorder
     /// <summary>Returns the events of a command after which the entry exists.</summary>
     private static string Addition(string command, CommandArguments arguments, Entry entry) => command switch
     {
-        "SETNX" or "GETSET" or "MSET" or "MSETNX" or "BITOP" or "GRID.LIMIT" => "$set ",
+        "SETNX" or "GETSET" or "MSET" or "MSETNX" or "BITOP" or "GRID.LIMIT" or "GRID.PATCH" => "$set ",
         "SET" => HasExpiryOption(arguments, first: 3) ? "$set " + Expires : "$set ",
         "GRID.SET" => arguments.Integer(6) != 0 ? "$set " + Expires : "$set ",
         "GRID.ADD" => arguments.Count > 5 ? "hhincrbyfloat " : "$incrbyfloat ",

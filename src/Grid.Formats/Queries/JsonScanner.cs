@@ -27,10 +27,12 @@ internal ref struct JsonScanner(ReadOnlySpan<byte> json)
         : (stored is [0xEF, 0xBB, 0xBF, ..] ? stored[3..] : stored).Trim(" \t\r\n"u8);
 
     /// <summary>Checks that bytes are exactly one JSON value.</summary>
+    /// <param name="json">The bytes.</param>
+    /// <param name="maxDepth">The limit for nesting, or 0 for the default of 64.</param>
     /// <exception cref="JsonException">They are not.</exception>
-    public static void Validate(ReadOnlySpan<byte> json)
+    public static void Validate(ReadOnlySpan<byte> json, int maxDepth = 0)
     {
-        for (Utf8JsonReader reader = new(json); reader.Read();)
+        for (Utf8JsonReader reader = new(json, new JsonReaderOptions { MaxDepth = maxDepth }); reader.Read();)
             reader.Skip();
     }
 

@@ -5,6 +5,18 @@ namespace Grid.Formats.Queries;
 /// <summary>Computes with numbers as C# does in each of its numeric types.</summary>
 internal static class NumberFunctions
 {
+    private static readonly (decimal Min, decimal Max)[] IntegerRanges =
+    [
+        (sbyte.MinValue, sbyte.MaxValue), (0, byte.MaxValue), (short.MinValue, short.MaxValue), (0, ushort.MaxValue),
+        (int.MinValue, int.MaxValue), (0, uint.MaxValue), (long.MinValue, long.MaxValue), (0, ulong.MaxValue),
+    ];
+
+    public static (decimal Min, decimal Max) RangeOf(NumberType integer) => IntegerRanges[(int)integer];
+
+    /// <summary>Returns whether an integer type can hold a number exactly.</summary>
+    public static bool Fits(decimal number, NumberType integer) =>
+        decimal.IsInteger(number) && number >= RangeOf(integer).Min && number <= RangeOf(integer).Max;
+
     /// <exception cref="EvaluationException">The operation throws in C#.</exception>
     public static QueryValue Apply(TermKind kind, NumberType type, in QueryValue a, in QueryValue b, in QueryValue c)
     {

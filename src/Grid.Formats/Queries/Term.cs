@@ -61,6 +61,21 @@ internal sealed record Term(TermKind Kind, params Term[] Operands)
 
     public static Term Compute(TermKind kind, NumberType type, params Term[] operands) => new(kind, operands) { Argument = (int)type };
 
+    /// <summary>Returns whether terms are too large to encode. The exact limits are checked on their encoding.</summary>
+    /// <remarks>Terms can share operands, so their size can be exponential in the work of translating them.</remarks>
+    public static bool AreOversized(Term[] terms)
+    {
+        const int MaxParts = 16 * MaxNodes;
+        Stack<Term> open = new(terms);
+        for (int parts = 0; parts < MaxParts && open.TryPop(out Term? term); parts++)
+        {
+            foreach (Term operand in term.Operands)
+                open.Push(operand);
+        }
+
+        return open.Count > 0;
+    }
+
     /// <summary>Returns whether a test holds for a value with an ordered key.</summary>
     public bool HoldsFor(ReadOnlySpan<byte> key) => Kind switch
     {

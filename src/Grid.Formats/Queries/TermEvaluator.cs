@@ -93,6 +93,8 @@ internal sealed partial class TermEvaluator
                 return !Holds(condition.Operands[0]);
             case TermKind.In when condition.ExpectedJson is { } expected && FindPlainString(condition.Operands[0]) is [_, ..] json:
                 return json.SequenceEqual(expected);
+            case TermKind.KeyStartsWith when IsStrict && Evaluate(condition.Operands[0]).IsNull:
+                throw NullOperand();
             case <= TermKind.KeyStartsWith:
                 return condition.Term.HoldsFor(KeyOf(condition.Operands[0]));
             default:
@@ -160,6 +162,8 @@ internal sealed partial class TermEvaluator
             case TermKind.Constant:
                 CountWork(term.Term.Value.Bytes.Length);
                 return term.Term.Value;
+            case TermKind.Member when IsStrict:
+                return ReadStrictly(term);
             case TermKind.Member:
                 return Find(term, out QueryValue stored) is >= 0 and var missing ? DefaultOf(term, missing) : Read(term, stored);
             case TermKind.Key:
@@ -174,19 +178,22 @@ internal sealed partial class TermEvaluator
             case TermKind.Ranked or TermKind.Descending:
                 return Rank(term);
             case <= TermKind.Each:
-                return Loop(term, items: null);
+                return IsStrict ? LoopStrictly(term) : Loop(term, items: null);
         }
 
         QueryValue first = Evaluate(operands[0]), second = operands.Length > 1 ? Evaluate(operands[1]) : first;
         QueryValue third = operands.Length > 2 ? Evaluate(operands[2]) : first;
         CountWork(first.Bytes.Length);
-        return term.Kind switch
+        QueryValue result = term.Kind switch
         {
             not TermKind.Concat when first.IsNull || second.IsNull || third.IsNull => default,
             <= TermKind.Round => NumberFunctions.Apply(term.Kind, (NumberType)term.Term.Argument, first, second, third),
             <= TermKind.EndsWith => TextFunctions.Apply(term.Kind, first, second, third, _scratch),
             _ => TimeFunctions.Apply(term.Term, first, second),
         };
+        if (IsStrict)
+            CheckFunction(term, first, second, result);
+        return result;
     }
 
     private static int SignOf(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) => Math.Sign(left.SequenceCompareTo(right));

@@ -16,8 +16,8 @@ using Xunit;
 namespace Grid.Cluster.Tests.Client;
 
 /// <summary>
-/// Uses counters, transactions and queues while silos are killed and replies are lost. Each acknowledged increment and transfer must count
-/// once, each element must be popped once, and no outcome may be indeterminate.
+/// Uses counters, patches, transactions and queues while silos are killed and replies are lost. Each acknowledged increment, patch and
+/// transfer must count once, each element must be popped once, and no outcome may be indeterminate.
 /// </summary>
 public sealed class ExactlyOnceTests(ITestOutputHelper output)
 {
@@ -54,6 +54,9 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         IKeyspace<int, long> accounts = grid.GetKeyspace<int, long>("accounts", new() { Timeout = Until.Limit });
         await TransferAsync(grid, accounts, from: 0);
         Task<int>[] payers = [.. Enumerable.Range(0, Accounts).Select(from => KeepTransferringAsync(grid, accounts, from, stop.Token))];
+        IKeyspace<string, List<int>> logs =
+            grid.GetKeyspace<string, List<int>>("logs", new() { Timeout = Until.Limit, Serializer = GridJsonSerializer.Instance });
+        Task[] patchers = [.. KeyOfEachShard().Select(key => KeepPatchingAsync(logs, key, stop.Token))];
         for (int kill = 0; kill < Kills; kill++)
         {
             int[] before = [.. answers.Select(answered => answered.Count)];
@@ -67,7 +70,7 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         }
 
         await stop.CancelAsync();
-        await Task.WhenAll(callers);
+        await Task.WhenAll([.. callers, .. patchers]);
         for (int shard = 0; shard < Shards; shard++)
             Assert.Equal(Enumerable.Range(0, await producers[shard]), await consumers[shard]);
         int[] paid = await Task.WhenAll(payers);
@@ -106,6 +109,19 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
             }
 
             await pace.WaitForNextTickAsync(CancellationToken.None);
+        }
+    }
+
+    /// <summary>Appends 0, 1, 2 and so on, and checks the whole list that each patch returns.</summary>
+    private static async Task KeepPatchingAsync(IKeyspace<string, List<int>> logs, string key, CancellationToken stop)
+    {
+        using PeriodicTimer pace = new(TimeSpan.FromMilliseconds(100));
+        await UntilAcceptedAsync(() => logs.SetAsync(key, []));
+        for (int count = 0; !stop.IsCancellationRequested; await pace.WaitForNextTickAsync(CancellationToken.None), count++)
+        {
+            GridPatchResult<List<int>> result =
+                await UntilAcceptedAsync(() => logs.PatchAndGetAsync(key, p => p.Append(log => log, count)));
+            Assert.Equal(Enumerable.Range(0, count + 1), result.Value);
         }
     }
 

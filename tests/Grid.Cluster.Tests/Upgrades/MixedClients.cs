@@ -39,6 +39,9 @@ internal sealed class MixedClients : IAsyncDisposable
         _current = _currentLoad.RunAsync(_acknowledged.Enqueue, _failures.Enqueue, _stop.Token);
     }
 
+    /// <summary>The client of the current version.</summary>
+    public IGrid Current => EmbeddedHost.GridOf(_host);
+
     /// <summary>The latest failed calls of both clients.</summary>
     private string Failures =>
         $"Current client:\n{string.Join('\n', _failures.TakeLast(10))}\n" +

@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Disks;
+using Grid.Cluster.Tests.Patches;
 using Grid.Cluster.Tests.Server;
 using Grid.Formats.Operations;
 using Xunit;
@@ -23,6 +24,10 @@ public sealed class UpgradeTests
         GridClientOptions direct = new() { ConnectionString = cluster.Gateways, ConnectTimeout = Until.Limit };
         GridException refusal = await Assert.ThrowsAsync<GridUnavailableException>(() => ConnectAsync(direct));
         Assert.Contains("Upgrade the silos first", refusal.Message, StringComparison.Ordinal);
+        IKeyspace<int, Article> articles = clients.Current.GetKeyspace<int, Article>("patched", new() { Timeout = Until.Limit });
+        await articles.SetAsync(1, new Article("a", 0), cancellationToken: TestContext.Current.CancellationToken);
+        refusal = await Assert.ThrowsAsync<GridCommandException>(() => RestockAsync(articles));
+        Assert.Contains("Upgrade all silos", refusal.Message, StringComparison.Ordinal);
 
         for (int silo = 0; silo < MixedCluster.Silos; silo++)
         {
@@ -31,6 +36,7 @@ public sealed class UpgradeTests
         }
 
         await ConnectAsync(direct);
+        Assert.Equal(1, await RestockAsync(articles));
         await clients.StopAsync();
         await cluster.ExpectEqualCopiesAsync(GridBinary.Path);
         ClusterStatus status = await cluster.UntilHealthyAsync();
@@ -84,6 +90,9 @@ public sealed class UpgradeTests
         await using GridConnection grid = await GridConnection.OpenAsync(options, cancellationToken: TestContext.Current.CancellationToken);
         await grid.WaitUntilReadyAsync(Until.Limit, TestContext.Current.CancellationToken);
     }
+
+    private static async Task<int> RestockAsync(IKeyspace<int, Article> articles) => (await articles.PatchAndGetAsync(
+        1, p => p.Increment(a => a.Stock, 1), a => a.Stock, cancellationToken: TestContext.Current.CancellationToken)).Value;
 
     private static async Task FreezeAsync(MixedCluster cluster, MixedClients clients, int silo)
     {

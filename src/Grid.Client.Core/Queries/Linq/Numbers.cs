@@ -10,12 +10,6 @@ namespace Grid.Client.Queries.Linq;
 [RequiresDynamicCode(ReflectionSupport.QueryReason)]
 internal static class Numbers
 {
-    private static readonly (decimal Min, decimal Max)[] IntegerRanges =
-    [
-        (sbyte.MinValue, sbyte.MaxValue), (0, byte.MaxValue), (short.MinValue, short.MaxValue), (0, ushort.MaxValue),
-        (int.MinValue, int.MaxValue), (0, uint.MaxValue), (long.MinValue, long.MaxValue), (0, ulong.MaxValue),
-    ];
-
     public static Term Integer(long value) => Term.Constant(QueryValue.Of(value));
 
     public static Term? Number(this Translator translator, BinaryExpression node)
@@ -116,6 +110,6 @@ internal static class Numbers
         return Term.Compute(TermKind.Convert, Checked(to, isChecked || from == NumberType.Decimal), value);
 
         static bool Includes(NumberType wide, NumberType narrow) =>
-            IntegerRanges[(int)wide].Min <= IntegerRanges[(int)narrow].Min && IntegerRanges[(int)wide].Max >= IntegerRanges[(int)narrow].Max;
+            NumberFunctions.RangeOf(narrow) is var (min, max) && NumberFunctions.Fits(min, wide) && NumberFunctions.Fits(max, wide);
     }
 }

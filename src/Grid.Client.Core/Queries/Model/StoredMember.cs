@@ -20,6 +20,20 @@ internal sealed record StoredMember(StoredType Stored, int Scope)
 
     public bool IsRoot => Steps.Length == 0;
 
+    /// <summary>The object or collection that has this member, or null for the root.</summary>
+    public StoredMember? Parent { get; private init; }
+
+    /// <summary>How the parent stores this member, or null for the root and for an element of a collection.</summary>
+    public MemberOwners? Owners { get; private init; }
+
+    /// <summary>The name in the parent's JSON, or the index. The root has none.</summary>
+    public string Name => Steps[^1].Name;
+
+    public StepKind Kind => Steps[^1].Kind;
+
+    /// <summary>Samples of the value if the parent's JSON lacks this member, or null if there are none.</summary>
+    public object?[]? Defaults => IsRoot ? null : Steps[^1].Defaults;
+
     /// <summary>Whether deserialization fills an initial object or collection, so that the value depends on more than its JSON.</summary>
     public bool IsPopulated { get; private init; }
 
@@ -58,6 +72,7 @@ internal sealed record StoredMember(StoredType Stored, int Scope)
         return Step(first.Name, first.IgnoresCase ? StepKind.Member : StepKind.ExactMember, first.Type.Value, member.ValueOf, defaults) with
         {
             IsPopulated = first.IsPopulated,
+            Owners = owners,
         };
     }
 
@@ -92,6 +107,9 @@ internal sealed record StoredMember(StoredType Stored, int Scope)
         return Term.Member(Stored.Scalar?.ToField(path) ?? new QueryField(path, FieldType.Json), Scope);
     }
 
+    /// <summary>Returns the JSON of <see cref="Defaults"/>, or null if that is not constant.</summary>
+    public string? FindDefaultJson() => ConstantJson(Defaults);
+
     /// <summary>Converts the JSON that a shard returned. No JSON, or null for a value type, gives the default value of the type.</summary>
     public object? Read(ReadOnlySpan<byte> json)
     {
@@ -106,7 +124,11 @@ internal sealed record StoredMember(StoredType Stored, int Scope)
             () => Array.ConvertAll(values, value => value is null ? null : select(value)), out object?[]? mapped) ? mapped : null;
 
     private StoredMember Step(string name, StepKind kind, StoredType type, Func<object, object?> select, object?[]? defaults) =>
-        new(type, Scope) { Steps = [.. Steps.Select(step => step with { Defaults = Map(step.Defaults, select) }), (name, kind, defaults)] };
+        new(type, Scope)
+        {
+            Parent = this,
+            Steps = [.. Steps.Select(step => step with { Defaults = Map(step.Defaults, select) }), (name, kind, defaults)],
+        };
 
     private PathStep WithDefault(PathStep step, object?[]? values)
     {
@@ -114,10 +136,13 @@ internal sealed record StoredMember(StoredType Stored, int Scope)
             return step;
         if (values is not null && Stored.Scalar?.Wrapped is null && Stored.Type.Zero() is { } zero && values.All(zero.Equals))
             return step with { Missing = MissingValue.Zero };
-        return values?.Select(JsonOf).Distinct().ToArray() is [{ Length: <= MaxDefaultLength } json]
+        return ConstantJson(values) is { } json
             ? step with { Missing = MissingValue.Json, DefaultJson = json }
             : step with { Missing = MissingValue.Unknown };
     }
+
+    private string? ConstantJson(object?[]? values) =>
+        values?.Select(JsonOf).Distinct().ToArray() is [{ Length: <= MaxDefaultLength } json] ? json : null;
 
     /// <summary>Returns null if the JSON would be read as another value, as it is if it omits a zero that has an initializer.</summary>
     private string? JsonOf(object? value) => (Stored.Kind, value) switch

@@ -30,6 +30,18 @@ internal sealed record StoredProperty(string Name, MemberInfo? Member, Lazy<Stor
     /// <summary>Whether deserialization fails without the member.</summary>
     public bool IsRequired { get; init; }
 
+    /// <summary>Whether a constructor needs the member, so that an object which lacks it may have it under an earlier name.</summary>
+    public bool IsRequiredArgument { get; init; }
+
+    /// <summary>Whether the serializer can write the member, even if it does not restore it.</summary>
+    public bool IsWritten { get; init; }
+
+    /// <summary>Whether deserialization calls the member's setter.</summary>
+    public bool IsAssigned { get; init; }
+
+    /// <summary>Whether deserialization fails for null, although the member's type can hold it.</summary>
+    public bool RejectsNull { get; init; }
+
     /// <summary>Whether deserialization fills the member's initial object or collection instead of replacing it.</summary>
     public bool IsPopulated { get; init; }
 
@@ -77,6 +89,9 @@ internal abstract class StoredType
 
     /// <summary>The other types that deserialization can return, each with the text of its discriminator if that is known.</summary>
     public abstract IReadOnlyList<(Type Type, string? Discriminator)> DerivedTypes { get; }
+
+    /// <summary>The constructor that deserialization calls, or null if that is not known.</summary>
+    public virtual ConstructorInfo? Constructor => null;
 
     /// <summary>The JSON name of the discriminator.</summary>
     public virtual string? DiscriminatorName => null;

@@ -58,6 +58,8 @@ internal sealed class SystemTextJsonType : StoredType
 
     public override IReadOnlyList<(Type Type, string? Discriminator)> DerivedTypes { get; }
 
+    public override ConstructorInfo? Constructor => _info.ConstructorAttributeProvider as ConstructorInfo;
+
     public override string? DiscriminatorName => _info.PolymorphismOptions?.TypeDiscriminatorPropertyName;
 
     public override bool HasMetadata => _options.ReferenceHandler is { } handler && handler != ReferenceHandler.IgnoreCycles;
@@ -87,6 +89,11 @@ internal sealed class SystemTextJsonType : StoredType
             IsRestored = property.Get is not null
                 && (property.Set is not null || property.AssociatedParameter is not null || (isPopulated && member.IsAutomatic())),
             IsRequired = property.IsRequired,
+            IsRequiredArgument = KnownMembers.IsRequiredArgument(property),
+            IsWritten = property.Get is not null
+                && member?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition != JsonIgnoreCondition.WhenWriting,
+            IsAssigned = property.Set is not null,
+            RejectsNull = _options.RespectNullableAnnotations && !property.IsSetNullable,
             IsPopulated = isPopulated,
             IgnoresCase = _options.PropertyNameCaseInsensitive,
             Converter = property.CustomConverter?.GetType(),

@@ -1,0 +1,215 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Linq.Expressions;
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using Grid.Client.Commands;
+using Grid.Client.Patches;
+using Grid.Client.Queries.Linq;
+using Grid.Client.Queries.Model;
+using Grid.Formats.Binary;
+using Grid.Formats.Patches;
+using Grid.Formats.Queries;
+
+namespace Grid.Client;
+
+/// <summary>Describes changes to the members of a JSON value. They run in order, as C# statements do, and take effect together.</summary>
+/// <remarks>
+/// <para>
+/// A member is a path of properties, fields, list indexes and dictionary keys, such as <c>order => order.Lines[0].Quantity</c>. Each method
+/// evaluates its variables and serializes its values at once. It throws <see cref="NotSupportedException"/> if the result could differ from
+/// that of C#, and <see cref="GridSerializationException"/> if a value would not be read back as it is.
+/// </para>
+/// <para>A patch has 1 to 256 changes. It is valid only in the delegate that receives it, and is not thread-safe.</para>
+/// </remarks>
+/// <typeparam name="TValue">The type of the keyspace's values.</typeparam>
+[RequiresUnreferencedCode(ReflectionSupport.QueryReason)]
+[RequiresDynamicCode(ReflectionSupport.QueryReason)]
+public sealed class GridPatch<TValue>
+{
+    private readonly CommandChannel _channel;
+    private readonly List<PatchEdit> _edits = [];
+
+    /// <summary>False while the constructor runs the caller's delegate.</summary>
+    private readonly bool _isComplete;
+    private PatchTranslator? _translator;
+    private Term _condition = Term.True;
+
+    /// <exception cref="ArgumentException">The delegate has described no change.</exception>
+    internal GridPatch(CommandChannel channel, Action<GridPatch<TValue>> patch)
+    {
+        ArgumentNullException.ThrowIfNull(patch);
+        _channel = channel;
+        patch(this);
+        _isComplete = true;
+        if (_edits.Count == 0)
+            throw new ArgumentException("The patch has no changes. Call Set, Increment, Append or Remove on it.", nameof(patch));
+    }
+
+    internal bool HasCondition { get; private set; }
+
+    /// <summary>Declares how the keyspace's custom serializer writes JSON. It must be the first call of the patch.</summary>
+    /// <param name="json">The options with which the serializer calls System.Text.Json.</param>
+    /// <returns>This patch.</returns>
+    public GridPatch<TValue> WithJsonOptions(JsonSerializerOptions json)
+    {
+        ArgumentNullException.ThrowIfNull(json);
+        _translator = _translator is null
+            ? new PatchTranslator(PatchValues.Of<TValue>(_channel, json))
+            : throw new InvalidOperationException($"{nameof(WithJsonOptions)} must be the first call of a patch.");
+        return this;
+    }
+
+    /// <summary>Applies the patch only if a condition holds for the value before any change. All conditions must hold.</summary>
+    /// <param name="condition">The condition, with the operations and rules of a query's filter.</param>
+    /// <returns>This patch.</returns>
+    public GridPatch<TValue> When(Expression<Func<TValue, bool>> condition)
+    {
+        ArgumentNullException.ThrowIfNull(condition);
+        ThrowIfComplete();
+        _condition = Term.And(_condition, Translate(translator => translator.Condition(condition)));
+        HasCondition = true;
+        return this;
+    }
+
+    /// <summary>Replaces a member or an element of a list, or adds or replaces the value of a dictionary's key.</summary>
+    /// <typeparam name="TMember">The member's type.</typeparam>
+    /// <param name="member">The member.</param>
+    /// <param name="value">The new value.</param>
+    /// <returns>This patch.</returns>
+    [OverloadResolutionPriority(1)]
+    public GridPatch<TValue> Set<TMember>(Expression<Func<TValue, TMember>> member, TMember value) =>
+        Add(member, translator => translator.Set(member, value));
+
+    /// <summary>Replaces a number, a string or a Boolean with one that the primary computes.</summary>
+    /// <typeparam name="TMember">The member's type.</typeparam>
+    /// <param name="member">The member.</param>
+    /// <param name="value">Computes the new value from the entry with the earlier changes. It can use the operations of queries.</param>
+    /// <returns>This patch.</returns>
+    public GridPatch<TValue> Set<TMember>(Expression<Func<TValue, TMember>> member, Expression<Func<TValue, TMember>> value)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        return Add(member, translator => translator.Compute(member, value));
+    }
+
+    /// <summary>Adds to a number. A missing dictionary key starts at 0. The patch fails if the sum does not fit.</summary>
+    /// <typeparam name="TNumber">A built-in numeric type.</typeparam>
+    /// <param name="member">The member.</param>
+    /// <param name="amount">The amount to add. It can be negative.</param>
+    /// <returns>This patch.</returns>
+    public GridPatch<TValue> Increment<TNumber>(Expression<Func<TValue, TNumber>> member, TNumber amount)
+        where TNumber : struct, INumber<TNumber> => Add(member, translator => translator.Increment(member, amount));
+
+    /// <summary>Adds to a nullable number. As in C#, null stays null. The patch fails if the sum does not fit.</summary>
+    /// <typeparam name="TNumber">A built-in numeric type.</typeparam>
+    /// <param name="member">The member.</param>
+    /// <param name="amount">The amount to add. It can be negative.</param>
+    /// <returns>This patch.</returns>
+    public GridPatch<TValue> Increment<TNumber>(Expression<Func<TValue, TNumber?>> member, TNumber amount)
+        where TNumber : struct, INumber<TNumber> => Add(member, translator => translator.Increment(member, amount));
+
+    /// <summary>Adds an element at the end of a list or an array.</summary>
+    /// <typeparam name="TElement">The type of the elements.</typeparam>
+    /// <param name="list">The list. The patch fails if it is null.</param>
+    /// <param name="element">The element.</param>
+    /// <returns>This patch.</returns>
+    public GridPatch<TValue> Append<TElement>(Expression<Func<TValue, IEnumerable<TElement>?>> list, TElement element) =>
+        AppendRange(list, [element]);
+
+    /// <summary>Adds elements at the end of a list or an array, as one change.</summary>
+    /// <typeparam name="TElement">The type of the elements.</typeparam>
+    /// <param name="list">The list. The patch fails if it is null.</param>
+    /// <param name="elements">The elements.</param>
+    /// <returns>This patch.</returns>
+    public GridPatch<TValue> AppendRange<TElement>(Expression<Func<TValue, IEnumerable<TElement>?>> list, IEnumerable<TElement> elements)
+    {
+        ArgumentNullException.ThrowIfNull(elements);
+        return Add(list, translator => translator.Append(list, elements));
+    }
+
+    /// <summary>
+    /// Removes a dictionary's key, the element at an index of a list, or a member, which then has its initial value. A key or a member can
+    /// be missing already.
+    /// </summary>
+    /// <typeparam name="TMember">The member's type.</typeparam>
+    /// <param name="member">The member.</param>
+    /// <returns>This patch.</returns>
+    public GridPatch<TValue> Remove<TMember>(Expression<Func<TValue, TMember>> member) =>
+        Add(member, translator => translator.Remove(member));
+
+    /// <summary>Starts the command. The caller can add an option.</summary>
+    internal CommandBuilder ToCommand(byte[] key) => ToCommand(key, new MemberPatch(_condition, _edits));
+
+    internal ValueTask<GridPatchResult> SendAsync(byte[] key, in CallOptions options, CancellationToken token) =>
+        _channel.SendAsync(CommandEffect.Write, key, ToCommand(key), PatchReplies.Status, null, options, token);
+
+    internal ValueTask<GridPatchResult<TResult>> SendAsync<TResult>(
+        byte[] key, Expression<Func<TValue, TResult>> member, in CallOptions options, CancellationToken token)
+    {
+        StoredMember selected = Translate(translator => translator.Select(member));
+        bool isWhole = selected.IsRoot;
+        MemberPatch patch = new(_condition, _edits) { ReturnsValue = isWhole, Selected = isWhole ? null : selected.ToTerm() };
+        Func<ReadOnlySpan<byte>, TResult> read = json => (TResult)(isWhole ? _channel.FormOf<TValue>().Read(json) : selected.Read(json))!;
+        return _channel.SendAsync(CommandEffect.Write, key, ToCommand(key, patch), PatchReplies<TResult>.Value, read, options, token);
+    }
+
+    private static CommandBuilder ToCommand(byte[] key, MemberPatch patch)
+    {
+        if (Term.AreOversized([patch.Condition, .. patch.Edits.Select(static edit => edit.Value).OfType<Term>()]))
+            throw ExpressionLimits.TooLarge();
+        byte[] encoded = patch.Encode();
+        if (encoded.Length > GridLimits.ValueBytesMax)
+            throw new ArgumentException($"The patch exceeds the limit of {GridLimits.ValueBytesMax >> 20} MiB.", nameof(patch));
+        try
+        {
+            MemberPatch.Decode(encoded);
+        }
+        catch (MalformedException tooLarge)
+        {
+            throw new NotSupportedException(tooLarge.Message, tooLarge);
+        }
+
+        return CommandBuilder.Start("GRID.PATCH"u8).Add(key).Add(encoded);
+    }
+
+    private GridPatch<TValue> Add(LambdaExpression member, Func<PatchTranslator, PatchEdit> translate)
+    {
+        ArgumentNullException.ThrowIfNull(member);
+        ThrowIfComplete();
+        if (_edits.Count == MemberPatch.MaxEdits)
+            throw new NotSupportedException($"A patch can have at most {MemberPatch.MaxEdits} changes. Put several patches in a batch.");
+        _edits.Add(Translate(translate));
+        return this;
+    }
+
+    private T Translate<T>(Func<PatchTranslator, T> translate)
+    {
+        try
+        {
+            return translate(_translator ??= new PatchTranslator(PatchValues.Of<TValue>(_channel, json: null)));
+        }
+        catch (NotSupportedException refusal) when (Refusal.CauseOf(refusal) is { } cause)
+        {
+            throw new NotSupportedException(
+                $"The patch cannot run at the primary because of {cause}. To change the value in the client instead, use UpdateAsync.");
+        }
+    }
+
+    private void ThrowIfComplete()
+    {
+        if (_isComplete)
+            throw new InvalidOperationException("The patch is complete. Describe all changes before its delegate returns.");
+    }
+}
+
+/// <summary>The outcome of a patch.</summary>
+/// <param name="Found">Whether the entry exists. A patch never creates one.</param>
+/// <param name="Applied">Whether the entry exists and the conditions held, so that it was changed.</param>
+public readonly record struct GridPatchResult(bool Found, bool Applied);
+
+/// <summary>The outcome of a patch that returns data.</summary>
+/// <typeparam name="T">The type of the data.</typeparam>
+/// <param name="Found">Whether the entry exists. A patch never creates one.</param>
+/// <param name="Applied">Whether the entry exists and the conditions held, so that it was changed.</param>
+/// <param name="Value">The data after the patch, or the default value if the patch was not applied.</param>
+public readonly record struct GridPatchResult<T>(bool Found, bool Applied, T? Value);
