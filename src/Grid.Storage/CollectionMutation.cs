@@ -14,9 +14,6 @@ internal readonly ref struct CollectionMutation(
     /// <summary>Limits the edits of a tree between two steps of maintenance, which frees the nodes that they leave behind.</summary>
     private const int MaxTreeEdits = 32;
 
-    /// <summary>Shorter edits are applied one by one even if they append, so that they fill the tree's last leaf.</summary>
-    private const int MinAppendedBytes = 8 << 10;
-
     private readonly ReadOnlySpan<byte> _key = key;
 
     /// <summary>Applies one or more edits, and returns their number. See <see cref="Keyspace.Edit"/>.</summary>
@@ -28,11 +25,7 @@ internal readonly ref struct CollectionMutation(
             collection.Create(type);
         else
             collection.Open(new EntryView(CollectionAt(contents, exists, place)));
-        if (!collection.IsTree)
-            return EditPacked(collection, place, ref edits);
-        return edits.Remaining >= MinAppendedBytes && TryAppendToTree(collection, place, ref edits) is > 0 and int appended
-            ? appended
-            : EditTree(collection, place, ref edits);
+        return collection.IsTree ? EditTree(collection, place, ref edits) : EditPacked(collection, place, ref edits);
     }
 
     /// <summary>Adds the next piece of a snapshot. See <see cref="Keyspace.LoadPiece"/>.</summary>
@@ -92,36 +85,6 @@ internal readonly ref struct CollectionMutation(
         var record = new Record(ref contents.Heap.At(place.Address));
         if (record.IsLarge || record.Expiry != expiryMs || record.ValueLength != collection.TreeValueLength)
             contents.Overwrite(place, _key, collection.Stored, expiryMs, version, Record.CollectionFlag);
-    }
-
-    /// <summary>Applies the leading edits a leaf at a time if they are many appends, and returns their number or 0.</summary>
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    private int TryAppendToTree(OpenCollection collection, in SlotPlace place, ref SpanReader edits)
-    {
-        SpanReader rest = edits;
-        if (collection.ReadAppends(ref rest, out int count) is not { } items)
-            return 0;
-        long countBefore = collection.Count;
-        try
-        {
-            ReadOnlySpan<byte> prepared = collection.PrepareAppend(items.Span);
-            PrepareRecord(collection, place);
-            Append(place, collection, prepared);
-            edits = rest;
-        }
-        catch (OutOfMemoryException) when (collection.Count > countBefore)
-        {
-            // The appended items count, and the others are left to the next call.
-            count = (int)(collection.Count - countBefore);
-            for (int i = 0; i < count; i++)
-                ItemEdit.Read(ref edits);
-        }
-        finally
-        {
-            items.Release();
-        }
-
-        return count;
     }
 
     /// <summary>Applies edits until the collection becomes a tree, and returns their number.</summary>
@@ -191,11 +154,6 @@ internal readonly ref struct CollectionMutation(
         ReadOnlySpan<byte> items = collection.PrepareAppend(piece.Items);
         if (collection.TreeValueLength != oldLength)
             contents.Overwrite(place, _key, collection.Stored, expiryMs, version, Record.CollectionFlag);
-        Append(place, collection, items);
-    }
-
-    private void Append(in SlotPlace place, OpenCollection collection, ReadOnlySpan<byte> items)
-    {
         try
         {
             collection.Append(items);

@@ -33,7 +33,7 @@ internal sealed partial class OpenCollection
     /// <param name="edits">The edits, of which this method reads the appends.</param>
     /// <param name="count">Their number.</param>
     /// <returns>Their items, which the caller must release, or null if there are too few.</returns>
-    public PooledBuffer? ReadAppends(ref SpanReader edits, out int count)
+    private PooledBuffer? ReadAppends(ref SpanReader edits, out int count)
     {
         count = 0;
         SpanReader ahead = edits;
