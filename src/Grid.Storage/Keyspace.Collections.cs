@@ -18,12 +18,9 @@ public sealed partial class Keyspace
     /// <exception cref="MalformedException">The edit does not match the entry, so the log does not belong to this copy.</exception>
     internal int Edit(ReadOnlySpan<byte> key, ulong hash, EntryType? created, ref SpanReader edits, long expiryMs, ulong version)
     {
-        _limits.Check(key, [], expiryMs);
-        KeyspaceContents contents = _contents ?? MakeContents();
-        _indexes?.BeforeChange(key, hash);
+        KeyspaceContents contents = BeginWrite(key, hash, expiryMs);
         int applied = new CollectionMutation(_store, this, contents, key, hash, expiryMs, version).Edit(created, ref edits);
-        _indexes?.AfterChange(key, hash);
-        AfterMutation(contents, version);
+        EndWrite(contents, key, hash, version);
         return applied;
     }
 
@@ -43,7 +40,7 @@ public sealed partial class Keyspace
     }
 
     /// <summary>Releases the tree of an entry that a mutation has replaced or deleted.</summary>
-    private void ReleaseTree(KeyspaceContents contents, in Tree tree, ulong version)
+    internal void ReleaseTree(KeyspaceContents contents, in Tree tree, ulong version)
     {
         _store.BeginCollectionMutation(version);
         _store.Nodes.Release(tree);

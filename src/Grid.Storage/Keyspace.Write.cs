@@ -39,7 +39,7 @@ public sealed partial class Keyspace
     public bool Delete(ReadOnlySpan<byte> key, ulong hash, ulong version, bool expired = false) =>
         Delete(key, hash, version, expired, releasesTree: true);
 
-    private bool Delete(ReadOnlySpan<byte> key, ulong hash, ulong version, bool expired, bool releasesTree)
+    internal bool Delete(ReadOnlySpan<byte> key, ulong hash, ulong version, bool expired, bool releasesTree)
     {
         KeyspaceContents? contents = _contents;
         if (contents is null || !contents.Index.Locate(key, hash, out SlotPlace place))
@@ -138,6 +138,23 @@ public sealed partial class Keyspace
         ReportMemoryUsage();
         RequestMaintenance();
         _store.Detached(contents);
+    }
+
+    /// <summary>Begins a mutation of one entry that another type carries out. Call <see cref="EndWrite"/> if it succeeds.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal KeyspaceContents BeginWrite(ReadOnlySpan<byte> key, ulong hash, long expiryMs)
+    {
+        _limits.Check(key, [], expiryMs);
+        KeyspaceContents contents = _contents ?? MakeContents();
+        _indexes?.BeforeChange(key, hash);
+        return contents;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal void EndWrite(KeyspaceContents contents, ReadOnlySpan<byte> key, ulong hash, ulong version)
+    {
+        _indexes?.AfterChange(key, hash);
+        AfterMutation(contents, version);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

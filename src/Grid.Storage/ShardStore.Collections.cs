@@ -21,8 +21,7 @@ public sealed partial class ShardStore
     /// <summary>The <see cref="StagingKeyspace"/>, or null. <see cref="Keyspaces"/> and <see cref="Entries"/> leave it out.</summary>
     internal Keyspace? Staging => Find(StagingKeyspace.Name);
 
-    /// <summary>The value that is between the two steps of a move, or null.</summary>
-    internal MovingValue? Moving { get; set; }
+    internal ValueMover Mover { get; }
 
     /// <summary>Creates a working copy for reading collections and for drafts.</summary>
     internal OpenCollection CreateOpenCollection() => new(Nodes, _treeEditor);
@@ -49,13 +48,6 @@ public sealed partial class ShardStore
     {
         foreach (ShardSnapshot snapshot in _snapshots)
             snapshot.Retain(contents);
-    }
-
-    private void AbandonMove()
-    {
-        if (Moving is MovingCollection { TreeBytes: > 0 } moving)
-            Nodes.Abandon(new StoredCollection(moving.Stored).Tree);
-        Moving = null;
     }
 
     /// <returns>Whether more nodes can be freed now.</returns>

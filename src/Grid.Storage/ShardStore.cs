@@ -42,6 +42,7 @@ public sealed partial class ShardStore : IDisposable
         _pool = pool;
         Nodes = new NodeHeap(pool);
         _treeEditor = new TreeEditor(Nodes);
+        Mover = new ValueMover(this);
     }
 
     /// <summary>The keyspaces, in creation order.</summary>
@@ -163,7 +164,7 @@ public sealed partial class ShardStore : IDisposable
             keyspace.End();
         while (_reclaimed.Count > 0)
             Reclaim(int.MaxValue);
-        AbandonMove();
+        Mover.Abandon();
         ReclaimNodes(int.MaxValue);
         Nodes.Trim();
         ClearCaches();

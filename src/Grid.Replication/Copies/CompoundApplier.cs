@@ -27,7 +27,7 @@ internal static class CompoundApplier
             }
             else if (change.Kind != KeyChangeKind.Events && ++step > store.UnfinishedSteps)
             {
-                ApplyToEntry(keyspace, change, version);
+                ApplyToEntry(store, keyspace, change, version);
                 store.UnfinishedSteps = step;
             }
         }
@@ -58,7 +58,7 @@ internal static class CompoundApplier
         }
     }
 
-    private static void ApplyToEntry(Keyspace keyspace, in KeyChange change, ulong version)
+    private static void ApplyToEntry(ShardStore store, Keyspace keyspace, in KeyChange change, ulong version)
     {
         ulong hash = KeyHash.Compute(change.Key);
         switch (change.Kind)
@@ -73,16 +73,16 @@ internal static class CompoundApplier
                 keyspace.Patch(change.Key, hash, change.Body, change.ExpiryUnixMs, version);
                 break;
             case KeyChangeKind.MoveFrom:
-                keyspace.MoveFrom(change.Key, hash, version);
+                store.Mover.MoveFrom(keyspace, change.Key, hash, version);
                 break;
             case KeyChangeKind.MoveTo:
-                keyspace.MoveTo(change.Key, hash, change.ExpiryUnixMs, version);
+                store.Mover.MoveTo(keyspace, change.Key, hash, change.ExpiryUnixMs, version);
                 break;
             case KeyChangeKind.MoveStringTo:
-                keyspace.MoveStringTo(change.Key, hash, change.ExpiryUnixMs, version);
+                store.Mover.MoveStringTo(keyspace, change.Key, hash, change.ExpiryUnixMs, version);
                 break;
             case KeyChangeKind.CopyFrom:
-                keyspace.CopyFrom(change.Key, hash, version);
+                store.Mover.CopyFrom(keyspace, change.Key, hash, version);
                 break;
             default:
                 keyspace.SetExpiry(change.Key, hash, change.ExpiryUnixMs, version);

@@ -6,77 +6,79 @@ using Grid.Storage.Records;
 namespace Grid.Storage;
 
 /// <summary>
-/// Moves a value to another key of the store in constant time, or copies a collection node by node. Both have two steps, so that only one
+/// Moves a value to another key of a store in constant time, or copies a collection node by node. Both have two steps, so that only one
 /// record at a time owns a tree or an array. If a step runs out of memory, it changes nothing.
 /// </summary>
-public sealed partial class Keyspace
+/// <remarks>Only the store's writer can use this type.</remarks>
+internal sealed class ValueMover(ShardStore store)
 {
-    /// <summary>Deletes an entry, and leaves its value with the store for <see cref="MoveTo"/> or <see cref="MoveStringTo"/>.</summary>
+    /// <summary>The value that is between the two steps, or null.</summary>
+    private MovingValue? _moving;
+
+    /// <summary>Deletes an entry, and keeps its value for <see cref="MoveTo"/> or <see cref="MoveStringTo"/>.</summary>
     /// <exception cref="MalformedException">There is no such entry, so the log does not belong to this copy.</exception>
-    internal void MoveFrom(ReadOnlySpan<byte> key, ulong hash, ulong version)
+    public void MoveFrom(Keyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ulong version)
     {
-        ulong address = FindSource(key, hash);
-        KeyspaceContents contents = _contents!;
+        ulong address = FindSource(keyspace, key, hash);
+        KeyspaceContents contents = keyspace.Contents!;
         var record = new Record(ref contents.Heap.At(address));
 
         // The deletion may share the array with a snapshot.
-        if (_store.HasSnapshots && record is { IsCollection: false, IsLarge: true })
+        if (store.HasSnapshots && record is { IsCollection: false, IsLarge: true })
             contents.Heap.ShareLarge(address);
         MovingValue moving = record.IsCollection
             ? new MovingCollection(contents, record.Value.ToArray())
             : MovingString.Of(contents.Heap, address);
-        Delete(key, hash, version, expired: false, releasesTree: false);
+        keyspace.Delete(key, hash, version, expired: false, releasesTree: false);
         contents.TreeBytes -= (moving as MovingCollection)?.TreeBytes ?? 0;
-        _store.Moving = moving;
+        _moving = moving;
     }
 
-    /// <summary>Leaves a copy of a collection with the store for <see cref="MoveTo"/>.</summary>
+    /// <summary>Keeps a copy of a collection for <see cref="MoveTo"/>.</summary>
     /// <exception cref="MalformedException">There is no such collection, so the log does not belong to this copy.</exception>
-    internal void CopyFrom(ReadOnlySpan<byte> key, ulong hash, ulong version)
+    public void CopyFrom(Keyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ulong version)
     {
-        ulong address = FindSource(key, hash);
-        var record = new Record(ref _contents!.Heap.At(address));
+        ulong address = FindSource(keyspace, key, hash);
+        KeyspaceContents contents = keyspace.Contents!;
+        var record = new Record(ref contents.Heap.At(address));
         if (!record.IsCollection)
             throw new MalformedException("A copy refers to a string.");
-        MovingCollection moving = new(_contents, record.Value.ToArray());
-        if (_contents.TryGetTree(address, out Tree tree))
+        MovingCollection moving = new(contents, record.Value.ToArray());
+        if (contents.TryGetTree(address, out Tree tree))
         {
             // Other writes free a few nodes each, which would not keep up with copies that replace each other.
-            _store.Nodes.FreeGarbage(tree.Bytes);
-            _store.BeginCollectionMutation(version);
-            Tree copy = TreeCopier.Copy(_store.Nodes, tree);
+            store.Nodes.FreeGarbage(tree.Bytes);
+            store.BeginCollectionMutation(version);
+            Tree copy = TreeCopier.Copy(store.Nodes, tree);
             StoredCollection.WriteTree(moving.Stored, copy);
         }
 
-        _store.Moving = moving;
+        _moving = moving;
     }
 
     /// <summary>Replaces an entry of any type with the collection from <see cref="MoveFrom"/> or <see cref="CopyFrom"/>.</summary>
     /// <exception cref="MalformedException">No collection is being moved.</exception>
-    internal void MoveTo(ReadOnlySpan<byte> key, ulong hash, long expiryMs, ulong version)
+    public void MoveTo(Keyspace keyspace, ReadOnlySpan<byte> key, ulong hash, long expiryMs, ulong version)
     {
-        _limits.Check(key, [], expiryMs);
-        MovingCollection moving = _store.Moving as MovingCollection ?? throw new MalformedException("A move has no source.");
-        KeyspaceContents contents = _contents ?? MakeContents();
+        MovingCollection moving = _moving as MovingCollection ?? throw new MalformedException("A move has no source.");
+        KeyspaceContents contents = keyspace.BeginWrite(key, hash, expiryMs);
         if (contents != moving.Source)
-            _store.RetainForSnapshots(contents);
-        _indexes?.BeforeChange(key, hash);
-        SetNewEntry(contents, key, hash, moving.Stored, expiryMs, version, Record.CollectionFlag);
+            store.RetainForSnapshots(contents);
+        keyspace.SetNewEntry(contents, key, hash, moving.Stored, expiryMs, version, Record.CollectionFlag);
         contents.TreeBytes += moving.TreeBytes;
-        EndMove(contents, key, hash, version);
+        _moving = null;
+        keyspace.EndWrite(contents, key, hash, version);
     }
 
     /// <summary>Replaces an entry of any type with the string that <see cref="MoveFrom"/> removed.</summary>
     /// <exception cref="MalformedException">No string is being moved.</exception>
-    internal void MoveStringTo(ReadOnlySpan<byte> key, ulong hash, long expiryMs, ulong version)
+    public void MoveStringTo(Keyspace keyspace, ReadOnlySpan<byte> key, ulong hash, long expiryMs, ulong version)
     {
-        _limits.Check(key, [], expiryMs);
-        MovingString moving = _store.Moving as MovingString ?? throw new MalformedException("A move has no source.");
-        KeyspaceContents contents = _contents ?? MakeContents();
-        _indexes?.BeforeChange(key, hash);
+        MovingString moving = _moving as MovingString ?? throw new MalformedException("A move has no source.");
+        KeyspaceContents contents = keyspace.BeginWrite(key, hash, expiryMs);
         if (!moving.SuitsKeyOf(key.Length))
         {
-            SetNewEntry(contents, key, hash, moving.Value, expiryMs, version);
+            keyspace.SetNewEntry(contents, key, hash, moving.Value, expiryMs, version);
         }
         else if (!contents.Index.Locate(key, hash, out SlotPlace place))
         {
@@ -84,31 +86,33 @@ public sealed partial class Keyspace
         }
         else
         {
-            if (_store.HasSnapshots)
-                _store.KeepForSnapshots(this, contents, hash, place.Address);
+            if (store.HasSnapshots)
+                store.KeepForSnapshots(keyspace, contents, hash, place.Address);
             bool hadTree = contents.TryGetTree(place.Address, out Tree tree);
             contents.OverwriteMoved(key, place, moving, expiryMs, version);
             if (hadTree)
-                ReleaseTree(contents, tree, version);
+                keyspace.ReleaseTree(contents, tree, version);
         }
 
-        EndMove(contents, key, hash, version);
+        _moving = null;
+        keyspace.EndWrite(contents, key, hash, version);
     }
 
-    private ulong FindSource(ReadOnlySpan<byte> key, ulong hash)
+    /// <summary>Frees the value of a move that will not be completed.</summary>
+    public void Abandon()
     {
-        if (_store.Moving is not null)
+        if (_moving is MovingCollection { TreeBytes: > 0 } moving)
+            store.Nodes.Abandon(new StoredCollection(moving.Stored).Tree);
+        _moving = null;
+    }
+
+    private ulong FindSource(Keyspace keyspace, ReadOnlySpan<byte> key, ulong hash)
+    {
+        if (_moving is not null)
             throw new MalformedException("A move has no destination.");
-        return _contents?.Index.Find(key, hash) is { } address and not 0
+        return keyspace.Contents?.Index.Find(key, hash) is { } address and not 0
             ? address
             : throw new MalformedException("A move refers to an entry that this copy does not have.");
-    }
-
-    private void EndMove(KeyspaceContents contents, ReadOnlySpan<byte> key, ulong hash, ulong version)
-    {
-        _store.Moving = null;
-        _indexes?.AfterChange(key, hash);
-        AfterMutation(contents, version);
     }
 }
 
