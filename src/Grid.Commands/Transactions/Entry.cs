@@ -14,7 +14,7 @@ internal sealed partial class Entry(Transaction transaction)
     private const int MinKeyBytes = 40;
     private const int MaxRetainedKeyBytes = 1024;
 
-    /// <summary>Holds the key. It isn't pooled, because a call can open many more entries than a pool keeps.</summary>
+    /// <summary>Holds the key. It stays with the entry, because a call can open many more entries than an array pool keeps.</summary>
     private byte[] _key = [];
     private int _keyLength;
 
@@ -108,8 +108,10 @@ internal sealed partial class Entry(Transaction transaction)
     /// <summary>Whether the call has read the stored string or required its version, so that its write is not based on an older one.</summary>
     internal bool IsObserved { get; set; }
 
-    /// <summary>The next entry that a search of <see cref="OpenEntries"/> compares.</summary>
+    /// <summary>The next entry that a search of <see cref="OpenEntries"/> compares, or the next spare of the pool.</summary>
     internal Entry? NextCandidate { get; set; }
+
+    internal int KeyCapacity => _key.Length;
 
     /// <summary>Returns the collection, or null if the entry does not exist.</summary>
     /// <exception cref="CommandException">The entry has another type.</exception>
@@ -234,15 +236,21 @@ internal sealed partial class Entry(Transaction transaction)
 
     internal void DropChange() => (_change, _isMoved, _events, _copiedBytes) = (null, false, null, 0);
 
-    internal void Close(bool isReused)
+    internal void Close(bool keepsBuffers)
     {
         if (_key.Length > MaxRetainedKeyBytes)
             _key = [];
-        _body.Clear(isReused);
-        _patch?.Clear(isReused);
+        _body.Clear(keepsBuffers);
+        _patch?.Clear(keepsBuffers);
         (_stored, _change, _type, _isCollectionOpen, _expiry, _storedBytes) = (null, null, null, false, 0, 0);
         (_version, NextCandidate, _origin, _isMoved, StagedKey, _events) = (0, null, null, false, null, null);
         _collection?.Close();
+        if (!keepsBuffers)
+        {
+            _collection = null;
+            _patch = null;
+        }
+
         _remote?.Opened = null;
         _needsFetch = false;
         IsObserved = false;

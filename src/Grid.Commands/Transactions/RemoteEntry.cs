@@ -108,9 +108,6 @@ internal sealed partial class RemoteEntry(RemoteView view, string keyspace, byte
     /// <summary>The entry in the running evaluation, or null.</summary>
     public Entry? Opened { get; set; }
 
-    /// <summary>The closed entry of an earlier evaluation, if its pool was full. The next evaluation reuses it.</summary>
-    public Entry? Closed { get; set; }
-
     public RemoteEntry? NextWithSameHash { get; set; }
 
     /// <summary>Returns the state in an evaluation. See <see cref="RemoteView.JudgesExpiry"/>.</summary>

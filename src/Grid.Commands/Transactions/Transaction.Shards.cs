@@ -8,7 +8,7 @@ namespace Grid.Commands.Transactions;
 internal sealed partial class Transaction
 {
     /// <summary>The opened entries of other shards, in order.</summary>
-    private List<Entry> _remoteEntries = [];
+    private readonly List<Entry> _remoteEntries = [];
 
     /// <summary>Whether the changes were evaluated on another shard.</summary>
     private bool _hasImported;
@@ -69,7 +69,7 @@ internal sealed partial class Transaction
     /// <summary>Opens a key that another shard has checked, and that is not open yet.</summary>
     internal Entry OpenForPeer(string keyspace, ReadOnlySpan<byte> key, bool ignoresExpiry)
     {
-        Entry entry = _pool.Rent(this);
+        Entry entry = Pool.Rent(this);
         entry.Open(keyspace, key, KeyHash.Compute(key), ignoresExpiry ? 0 : _clockMs);
         _open.Add(entry);
         return entry;
@@ -126,8 +126,7 @@ internal sealed partial class Transaction
         }
 
         DemandRoomForKey();
-        Entry entry = remote.Closed is { } closed && closed.Owner == this ? closed : _pool.Rent(this);
-        remote.Closed = null;
+        Entry entry = Pool.Rent(this);
         entry.Open(remote);
         _remoteEntries.Add(entry);
         return entry;
@@ -146,14 +145,7 @@ internal sealed partial class Transaction
     private void EndRemote()
     {
         foreach (Entry entry in _remoteEntries)
-        {
-            RemoteEntry remote = entry.Remote!;
-            if (!_pool.Return(entry))
-                remote.Closed = entry;
-        }
-
-        if (_remoteEntries.Count > EntryPool.Capacity)
-            _remoteEntries = [];
+            Pool.Return(entry);
         _remoteEntries.Clear();
         Remote = null;
     }

@@ -22,7 +22,6 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>How long an entry of the staging keyspace outlives its last write.</summary>
     public const int StagedLifetimeMs = 5 * 60_000;
 
-    private readonly EntryPool _pool = new();
     private readonly OpenEntries _open = new();
     private readonly List<EntryMove> _moves = [];
     private WriteBudget _written;
@@ -100,6 +99,8 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>A positive number that changes whenever the store may have changed.</summary>
     internal long Evaluation { get; private set; } = 1;
 
+    private EntryPool Pool => field ??= new EntryPool(store, TrimLists);
+
     private long MaxSteps => IsReplay ? long.MaxValue : Limits.MaxSteps;
 
     /// <param name="clockMs">The time on the clock that stored expiries use.</param>
@@ -131,7 +132,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
         if (!Owns(keyspace, key))
             return OpenRemote(keyspace, key, hash);
         DemandRoomForKey();
-        Entry entry = _pool.Rent(this);
+        Entry entry = Pool.Rent(this);
         entry.Open(keyspace, key, hash, IsReplay ? 0 : _clockMs);
         _open.Add(entry);
         return entry;
@@ -233,12 +234,13 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
             // The store never sees a key that one call creates and deletes. A call on several shards has yet to be validated.
             if (entry.IsWritten && entry.StoredState != EntryState.Live && Remote is null && !_hasImported)
                 store.AbsentKeys?.Forget(entry.Keyspace, entry.Hash);
-            _pool.Return(entry);
+            Pool.Return(entry);
         }
 
         if (Remote is not null)
             EndRemote();
         _open.Clear();
+        TrimLists();
         Scratch.Trim();
         DropFilled();
         _moves.Clear();
@@ -246,7 +248,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
         Misses = null;
         Group = null;
         StoreRequest = null;
-        _moves.Capacity = Math.Min(_moves.Capacity, EntryPool.Capacity);
+        _moves.Capacity = Math.Min(_moves.Capacity, EntryPool.MaxEquipped);
         _written = default;
         HasScanned = false;
         _hasImported = false;
@@ -274,6 +276,15 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     internal long ToWall(long clockMs) => clockMs == 0 ? 0 : Math.Max(1, clockMs + _wallAheadMs);
 
     internal long FromWall(long wallMs) => wallMs == 0 ? 0 : (long)Int128.Clamp((Int128)wallMs - _wallAheadMs, 1, long.MaxValue);
+
+    /// <summary>Frees the unused lists that have grown for more entries than the pool has kept.</summary>
+    private void TrimLists()
+    {
+        int maxCapacity = 2 * Pool.Capacity;
+        _open.Trim(maxCapacity);
+        if (_remoteEntries.Capacity > maxCapacity && _remoteEntries.Count == 0)
+            _remoteEntries.Capacity = 0;
+    }
 
     private bool IsAnyEntryChanged()
     {

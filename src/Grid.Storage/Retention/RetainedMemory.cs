@@ -17,5 +17,7 @@ internal sealed class RetainedMemory(long heapBytes)
 
     public RetentionBudget TopicMessages { get; } = new("topic_messages", heapBytes / 8);
 
-    public RetentionBudget[] All => [WatchedKeys, FetchedKeys, Waiters, Scans, StoreMisses, TopicMessages];
+    public RetentionBudget SpareEntries { get; } = new("spare_entries", heapBytes / 128);
+
+    public RetentionBudget[] All => [WatchedKeys, FetchedKeys, Waiters, Scans, StoreMisses, TopicMessages, SpareEntries];
 }

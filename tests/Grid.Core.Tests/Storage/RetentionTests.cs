@@ -1,3 +1,5 @@
+using System.Text;
+using Grid.Commands.Transactions;
 using Grid.Core.Tests.Commands;
 using Grid.Formats.Mutations;
 using Grid.Replication.Fetching;
@@ -79,6 +81,41 @@ public sealed class RetentionTests
     }
 
     [Fact]
+    public void A_call_on_many_keys_reuses_the_entries_of_the_previous_one_until_they_are_idle()
+    {
+        using CommandRig rig = new(_pool);
+        byte[][] keys = Keys(300);
+        OpenAll(rig, keys);
+        Assert.Equal(["spare_entries"], KindsInUse());
+        for (int call = 0; call < 5; call++)
+        {
+            Pass(TimeSpan.FromMilliseconds(EntryPool.IdleMs / 2), rig.Store);
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            OpenAll(rig, keys);
+            Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1000);
+        }
+
+        Pass(TimeSpan.FromMilliseconds(3 * EntryPool.IdleMs), rig.Store);
+        Assert.Empty(KindsInUse());
+    }
+
+    [Fact]
+    public void The_spare_entries_of_all_shards_stay_within_their_budget()
+    {
+        CommandRig[] rigs = [.. Enumerable.Range(0, 8).Select(_ => new CommandRig(_pool))];
+        byte[][] keys = Keys(5000);
+        foreach (CommandRig rig in rigs)
+        {
+            OpenAll(rig, keys);
+            Pass(TimeSpan.FromSeconds(1), [.. rigs.Select(static other => other.Store)]);
+            Assert.InRange(_retained.SpareEntries.Bytes, 1, _retained.SpareEntries.MaxBytes);
+        }
+
+        Array.ForEach(rigs, static rig => rig.Dispose());
+        Assert.Empty(KindsInUse());
+    }
+
+    [Fact]
     public void The_budget_does_not_hide_that_a_call_has_seen_an_expiry()
     {
         using ShardStore store = new(_pool);
@@ -107,6 +144,16 @@ public sealed class RetentionTests
         isOver = true;
         store.Maintain(1);
         Assert.Empty(KindsInUse());
+    }
+
+    private static byte[][] Keys(int count) => [.. Enumerable.Range(0, count).Select(static i => Encoding.ASCII.GetBytes($"key{i}"))];
+
+    private static void OpenAll(CommandRig rig, byte[][] keys)
+    {
+        Transaction transaction = rig.Begin();
+        foreach (byte[] key in keys)
+            transaction.Open(rig.Keyspace, key);
+        transaction.End();
     }
 
     private static void FetchMany(AbsentKeys keys)
