@@ -1,3 +1,4 @@
+using System.Text;
 using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
 
@@ -11,6 +12,9 @@ namespace Grid.Client.Commands;
 internal sealed class AwaitedKey(KeyspaceCalls calls, byte[] key, Lock sharedLock, Action onVacant)
 {
     private readonly Dictionary<string, WaitLine> _lines = [];
+
+    /// <summary>The same lines, by what they take from the key.</summary>
+    private readonly Dictionary<string, RivalLines> _rivals = [];
     private KeyWatch? _watch;
 
     /// <summary>Whether the last attempt found nothing and no change has been seen since. It is only a hint.</summary>
@@ -25,7 +29,7 @@ internal sealed class AwaitedKey(KeyspaceCalls calls, byte[] key, Lock sharedLoc
     {
         _watch ??= calls.Feeds.Keys.Start(calls.Name, key, Wake);
         if (!_lines.TryGetValue(ticket.Line, out WaitLine? line))
-            _lines[ticket.Line] = line = new WaitLine(calls, key, sharedLock);
+            _lines[ticket.Line] = line = OpenLine(ticket);
 
         // The key may have changed since the caller's last attempt.
         if (line.Callers.Count == 0 || ticket.Line.Length == 0)
@@ -40,12 +44,17 @@ internal sealed class AwaitedKey(KeyspaceCalls calls, byte[] key, Lock sharedLoc
         (LinkedList<WaitTicket> callers, LinkedListNode<WaitTicket> node) = (place.Line.Callers, place.Node);
         lock (sharedLock)
         {
-            if (callers.First == node && node.Value.Line.Length > 0)
+            bool wasFirst = callers.First == node;
+            if (wasFirst && node.Value.Line.Length > 0)
                 node.Next?.Value.Wake();
             place.Line.Remove(node);
+            if (wasFirst)
+                place.Line.Rivals.OnLeft(place.Line);
             if (callers.Count > 0)
                 return;
             _lines.Remove(node.Value.Line);
+            if (place.Line.Rivals.IsEmpty)
+                _rivals.Remove(place.Line.Rivals.Name);
             if (_lines.Count == 0)
                 onVacant();
         }
@@ -62,17 +71,35 @@ internal sealed class AwaitedKey(KeyspaceCalls calls, byte[] key, Lock sharedLoc
         return true;
     }
 
+    private WaitLine OpenLine(WaitTicket ticket)
+    {
+        // Only the shard can report that no element is left, so a line that does not ask it has no rivals.
+        string name = ticket.Source is { } source ? $"source {Encoding.Latin1.GetString(source)}" : $"line {ticket.Line}";
+        if (!_rivals.TryGetValue(name, out RivalLines? rivals))
+            _rivals[name] = rivals = new RivalLines(name, calls.Dispatcher.WaitTime, sharedLock);
+        WaitLine line = new(calls, key, sharedLock, rivals);
+        rivals.Add(line);
+        return line;
+    }
+
     private void Wake(bool hasChanged)
     {
         if (hasChanged)
             IsIdle = false;
         lock (sharedLock)
         {
-            foreach ((string name, WaitLine line) in _lines)
+            foreach (RivalLines rivals in _rivals.Values)
             {
-                for (LinkedListNode<WaitTicket>? place = line.Callers.First; place is not null; place = name.Length == 0 ? place.Next : null)
-                    place.Value.Wake();
+                // After a gap in the watch, the shard may have lost the place of every line.
+                if (hasChanged)
+                    rivals.OnChanged();
+                else
+                    rivals.WakeEachLine();
             }
+
+            // These callers take nothing, so they do not compete.
+            for (LinkedListNode<WaitTicket>? place = _lines.GetValueOrDefault("")?.Callers.First; place is not null; place = place.Next)
+                place.Value.Wake();
         }
     }
 }

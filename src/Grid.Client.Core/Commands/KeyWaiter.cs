@@ -14,7 +14,8 @@ namespace Grid.Client.Commands;
 /// <para>
 /// Thread-safe; one instance serves a client. Callers that compete for the same elements name the same <i>line</i>. Only the first caller
 /// of a line is woken by a change, and it wakes the next one when it leaves, so they are served in order of arrival. Before
-/// its attempt, that caller asks the key's shard whether one of another client has waited longer (<see cref="WaitLine"/>).
+/// its attempt, that caller asks the key's shard whether one of another client has waited longer (<see cref="WaitLine"/>). Lines with the
+/// same source are woken one after another (<see cref="RivalLines"/>).
 /// </para>
 /// <para>
 /// No wake-up is lost, because every caller that becomes first makes an attempt, and so does the first caller when the watch has started.

@@ -7,7 +7,7 @@ namespace Grid.Client.Commands;
 
 /// <summary>This client's callers that compete for the elements of one key, oldest first.</summary>
 /// <remarks>The key's shard keeps their place among the callers of other clients. The lock guards <see cref="Callers"/>.</remarks>
-internal sealed class WaitLine(KeyspaceCalls calls, byte[] key, Lock sharedLock)
+internal sealed class WaitLine(KeyspaceCalls calls, byte[] key, Lock sharedLock, RivalLines rivals)
 {
     /// <summary>A shard that reports an error has no order to keep.</summary>
     private static readonly ResultReader<Turn> TurnReader = static (_, in result) =>
@@ -26,6 +26,11 @@ internal sealed class WaitLine(KeyspaceCalls calls, byte[] key, Lock sharedLock)
     private volatile bool _hasBacklog;
 
     public LinkedList<WaitTicket> Callers { get; } = new();
+
+    /// <summary>The oldest caller. The line must not be empty.</summary>
+    public WaitTicket First => Callers.First!.Value;
+
+    public RivalLines Rivals => rivals;
 
     /// <summary>The caller holds the lock.</summary>
     public bool HasRequest(ulong request) => _requests.ContainsKey(request);
@@ -50,12 +55,17 @@ internal sealed class WaitLine(KeyspaceCalls calls, byte[] key, Lock sharedLock)
     {
         if (_hasBacklog && !checksShard)
             return Turn.Backlog;
+        long changes;
+        lock (sharedLock)
+            changes = rivals.Changes;
         (long other, int callers) = Describe(source, except: ticket);
         Turn turn = await SendAsync(source, ticket.SinceTicks, other, callers, ticket).ConfigureAwait(false);
         lock (sharedLock)
         {
             _hasBacklog = turn == Turn.Backlog;
             (_listedSource, _endsWithChange) = (_hasBacklog ? null : source, turn == Turn.Now && other == 0);
+            if (turn == Turn.Empty)
+                rivals.OnExhausted(changes);
         }
 
         return turn;

@@ -23,6 +23,7 @@ internal sealed class WaitTicket : IRecipient, IDisposable
     public WaitTicket(KeyWait wait, TimeProvider time, IWorkQueue work, CancellationToken token)
     {
         _work = work;
+        Source = wait.Source;
         (Line, Request, _token, _timerRest) = (wait.Line ?? "", wait.Request, token, wait.Timeout);
         (_hasTimedOut, _time, SinceTicks) = (wait.Timeout == TimeSpan.Zero, time, time.GetUtcNow().UtcTicks);
         if (wait.Timeout <= TimeSpan.Zero)
@@ -33,6 +34,9 @@ internal sealed class WaitTicket : IRecipient, IDisposable
 
     /// <summary>The caller's line, or an empty string if it competes with no other caller.</summary>
     public string Line { get; }
+
+    /// <inheritdoc cref="KeyWait.Source"/>
+    public byte[]? Source { get; }
 
     /// <inheritdoc cref="KeyWait.Request"/>
     public ulong Request { get; }

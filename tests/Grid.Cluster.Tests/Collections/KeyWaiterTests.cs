@@ -98,6 +98,39 @@ public sealed class KeyWaiterTests : InProcessTest
     }
 
     [Fact]
+    public async Task Callers_of_different_lines_are_served_in_order_without_a_delay()
+    {
+        Task<GridValue<int>>[] pops = new Task<GridValue<int>>[5];
+        for (int i = 0; i < pops.Length; i++)
+            pops[i] = await JoinOwnLineAsync($"line {i}", () => Queue.PopAsync());
+        for (int i = 0; i < pops.Length; i++)
+        {
+            await Queue.PushAsync(i);
+            Assert.Equal(Found(i), await pops[i].WaitAsync(Until.Limit));
+        }
+    }
+
+    [Fact]
+    public async Task A_caller_that_is_held_up_does_not_keep_an_element_from_another_line()
+    {
+        TaskCompletionSource<GridValue<int>> reply = new();
+        int attempts = 0;
+        Task<GridValue<int>> heldUp = await JoinOwnLineAsync("held up", () => ++attempts > 1 ? new(reply.Task) : default);
+        Task<GridValue<int>> pop = await JoinOwnLineAsync("free", () => Queue.PopAsync());
+        await Queue.PushAsync(7);
+        await Until.TrueAsync(
+            () =>
+            {
+                Time.Advance(RivalLines.MaxHoldUp);
+                return pop.IsCompleted;
+            },
+            static () => "The second line has not got the element.");
+        Assert.Equal(Found(7), await pop);
+        reply.SetResult(Found(0));
+        await heldUp;
+    }
+
+    [Fact]
     public async Task Only_the_errors_of_an_outage_are_retried()
     {
         GridException[] outage = [new GridUnavailableException("a"), new GridTimeoutException("b"), new GridNotEnoughReplicasException("c")];
@@ -137,6 +170,13 @@ public sealed class KeyWaiterTests : InProcessTest
         Assert.DoesNotContain(waits, static wait => wait.IsCompleted);
         Time.Advance(TimeSpan.FromDays(1));
         await Task.WhenAll(waits).WaitAsync(Until.Limit);
+    }
+
+    /// <summary>Starts a wait that is younger than all earlier ones, and returns it when it has its place.</summary>
+    private Task<Task<GridValue<int>>> JoinOwnLineAsync(string line, Func<ValueTask<GridValue<int>>> attempt)
+    {
+        Time.Advance(TimeSpan.FromMilliseconds(1));
+        return SeparateLine.JoinAsync(Keys, Queue.Key, line, attempt);
     }
 
     /// <summary>Waits with the request of a pop from the queue.</summary>
