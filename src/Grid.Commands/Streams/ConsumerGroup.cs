@@ -121,8 +121,11 @@ internal sealed class ConsumerGroup
     }
 
     /// <summary>Returns the state of a pending entry, or null if the entry is not pending.</summary>
-    public Delivery? DeliveryOf(StreamId id) =>
-        Items.TryGet(StreamLayout.WithId(_pendingPrefix, id), out ReadOnlySpan<byte> value) ? Delivery.Read(value) : null;
+    public Delivery? DeliveryOf(StreamId id) => StoredDeliveryOf(id) is { IsEmpty: false } value ? Delivery.Read(value) : null;
+
+    /// <summary>Like <see cref="DeliveryOf"/>, but returns the encoded state or no bytes. They are valid until the next read.</summary>
+    public ReadOnlySpan<byte> StoredDeliveryOf(StreamId id) =>
+        Items.TryGet(StreamLayout.WithId(_pendingPrefix, id), out ReadOnlySpan<byte> value) ? value : [];
 
     /// <summary>Makes an entry pending for a consumer, and takes it from its previous owner.</summary>
     public void Deliver(StreamId id, Delivery delivery)

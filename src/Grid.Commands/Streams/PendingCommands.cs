@@ -49,9 +49,10 @@ internal static class PendingCommands
         for (long rank = ranks.First; rank < ranks.End && listed < count; rank++)
         {
             StreamId id = group.Stream.IdAt(rank);
-            Delivery delivery = isOfConsumer ? group.DeliveryOf(id)!.Value : Delivery.Read(group.Stream.Items[rank].Value);
-            if (!IsIdle(delivery, minIdleMs, context.NowMs))
+            ReadOnlySpan<byte> stored = isOfConsumer ? group.StoredDeliveryOf(id) : group.Stream.Items[rank].Value;
+            if (!IsIdle(Delivery.ReadTime(stored), minIdleMs, context.NowMs))
                 continue;
+            Delivery delivery = Delivery.Read(stored);
             listed++;
             reply.Array(4);
             reply.Id(id);
@@ -87,7 +88,7 @@ internal static class PendingCommands
             {
                 group.Acknowledge(id);
             }
-            else if (delivery is null ? options.Force : IsIdle(delivery.Value, minIdleMs, context.NowMs))
+            else if (delivery is null ? options.Force : IsIdle(delivery.Value.TimeMs, minIdleMs, context.NowMs))
             {
                 claimed++;
                 WriteClaimed(context.Reply, group.Stream, rank, options.JustId);
@@ -114,11 +115,12 @@ internal static class PendingCommands
         long next = pending.First;
         for (long end = pending.Take(count * AttemptsPerClaim).End; next < end && claimed.Count + deleted.Count < count; next++)
         {
-            (StreamId id, Delivery delivery) = (group.Stream.IdAt(next), Delivery.Read(group.Stream.Items[next].Value));
+            StreamId id = group.Stream.IdAt(next);
+            long deliveredMs = Delivery.ReadTime(group.Stream.Items[next].Value);
             if (!group.Stream.FindEntry(id, out long rank))
                 deleted.Add(id);
-            else if (IsIdle(delivery, minIdleMs, context.NowMs))
-                claimed.Add((id, rank, delivery.Count + (justId ? 0 : 1)));
+            else if (IsIdle(deliveredMs, minIdleMs, context.NowMs))
+                claimed.Add((id, rank, Delivery.Read(group.Stream.Items[next].Value).Count + (justId ? 0 : 1)));
         }
 
         RespWriter reply = context.Reply;
@@ -172,7 +174,7 @@ internal static class PendingCommands
 
     private static StreamProgress ProgressOf(StreamView stream) => new(stream.Header, stream.Length, stream.FirstId);
 
-    private static bool IsIdle(Delivery delivery, long minIdleMs, long nowMs) => minIdleMs <= 0 || nowMs - delivery.TimeMs >= minIdleMs;
+    private static bool IsIdle(long deliveredMs, long minIdleMs, long nowMs) => minIdleMs <= 0 || nowMs - deliveredMs >= minIdleMs;
 
     private static void WriteClaimed(RespWriter reply, StreamView stream, long rank, bool justId)
     {

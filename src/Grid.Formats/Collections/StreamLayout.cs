@@ -141,8 +141,11 @@ internal readonly record struct Delivery(long TimeMs, long Count, byte[] Consume
 {
     public const int MinSize = 2 * sizeof(long);
 
+    /// <summary>Reads only the <see cref="TimeMs"/>, which allocates nothing.</summary>
+    public static long ReadTime(ReadOnlySpan<byte> value) => BinaryPrimitives.ReadInt64LittleEndian(value);
+
     public static Delivery Read(ReadOnlySpan<byte> value) => new(
-        BinaryPrimitives.ReadInt64LittleEndian(value), BinaryPrimitives.ReadInt64LittleEndian(value[sizeof(long)..]), value[MinSize..].ToArray());
+        ReadTime(value), BinaryPrimitives.ReadInt64LittleEndian(value[sizeof(long)..]), value[MinSize..].ToArray());
 
     public byte[] ToBytes()
     {
