@@ -28,11 +28,18 @@ internal sealed class GatewayReader(PipeReader input, int handshakeBytes, SiloAd
     /// <summary>Orleans' clients need a few hundred bytes, plus the application's request context.</summary>
     private const int MaxHeadBytes = 1 << 20;
 
+    private const int MinSegmentBytes = 16 << 10;
+    private const int MaxSegmentBytes = 1 << 20;
+
     private readonly byte[] _gateway = MessageHead.EncodeSilo(gateway);
-    private readonly Pipe _checked = new(new PipeOptions(pauseWriterThreshold: 0, minimumSegmentSize: 16 * 1024, useSynchronizationContext: false));
+    private readonly Pipe _checked = new(new PipeOptions(
+        SegmentPool.Instance, pauseWriterThreshold: 0, minimumSegmentSize: MinSegmentBytes, useSynchronizationContext: false));
 
     /// <summary>The remaining bytes of the handshake or of a message, which pass unchanged.</summary>
     private long _passing = handshakeBytes;
+
+    /// <summary>The bytes of the same handshake or message that have passed.</summary>
+    private long _passed;
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
@@ -77,8 +84,7 @@ internal sealed class GatewayReader(PipeReader input, int handshakeBytes, SiloAd
             {
                 ReadOnlySequence<byte> passing = rest.Slice(0, Math.Min(_passing, rest.Length));
                 foreach (ReadOnlyMemory<byte> segment in passing)
-                    _checked.Writer.Write(segment.Span);
-                _passing -= passing.Length;
+                    Pass(segment.Span);
                 rest = rest.Slice(passing.End);
             }
         }
@@ -97,6 +103,25 @@ internal sealed class GatewayReader(PipeReader input, int handshakeBytes, SiloAd
             _checked.Writer.Complete();
         else
             _ = _checked.Writer.FlushAsync().AsTask();
+    }
+
+    /// <summary>Copies bytes in segments that grow with the received part of their message, because pools keep few of each size.</summary>
+    private void Pass(ReadOnlySpan<byte> bytes)
+    {
+        while (!bytes.IsEmpty)
+        {
+            Span<byte> space = _checked.Writer.GetSpan();
+            int count = Math.Min(bytes.Length, space.Length);
+            bytes[..count].CopyTo(space);
+            _checked.Writer.Advance(count);
+            bytes = bytes[count..];
+            _passing -= count;
+            _passed = _passing == 0 ? 0 : _passed + count;
+
+            // This request starts the next segment, whose size the pipe would otherwise choose.
+            if (count == space.Length && _passing > 0)
+                _checked.Writer.GetSpan((int)Math.Min(Math.Min(_passed, _passing), MaxSegmentBytes));
+        }
     }
 
     /// <exception cref="InvalidDataException">The message is malformed or forbidden.</exception>

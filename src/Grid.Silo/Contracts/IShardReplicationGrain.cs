@@ -24,7 +24,7 @@ internal interface IShardReplicationGrain : IGrainWithIntegerKey
     /// <summary>Delivers a transaction's message from another shard. Losing one is harmless.</summary>
     [Alias("Receive")]
     [AlwaysInterleave]
-    ValueTask ReceiveAsync(byte[] message);
+    ValueTask ReceiveAsync([Immutable] byte[] message);
 
     /// <summary>Answers a request of the delta sync on a replica's link. Returns no bytes if the link has no delta sync anymore.</summary>
     [Alias("Compare")]

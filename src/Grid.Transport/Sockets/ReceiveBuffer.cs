@@ -1,4 +1,5 @@
 using System.Buffers;
+using Grid.Formats.Buffers;
 
 namespace Grid.Transport.Sockets;
 
@@ -7,6 +8,9 @@ internal sealed class ReceiveBuffer
 {
     /// <summary>Holds what a busy client sends at once, so that the silo executes and answers it in one pass.</summary>
     private const int SegmentBytes = 128 * 1024;
+
+    /// <summary>The size of further segments once this much is unconsumed. A pool keeps too few small ones for a large message.</summary>
+    private const int LargeSegmentBytes = 1024 * 1024;
 
     /// <summary>Starts another segment rather than receiving into a small remainder.</summary>
     private const int MinSpaceBytes = 4 * 1024;
@@ -28,7 +32,8 @@ internal sealed class ReceiveBuffer
         if (_last is null || _last.Array.Length - _last.Length < minBytes)
         {
             Segment next = _spare ?? new Segment();
-            next.Open(ArrayPool<byte>.Shared.Rent(SegmentBytes), _last);
+            int size = _last is not null && Bytes.Length >= LargeSegmentBytes ? LargeSegmentBytes : SegmentBytes;
+            next.Open(PoolOf(size).Rent(size), _last);
             (_first, _last, _spare) = (_first ?? next, next, null);
         }
 
@@ -70,6 +75,9 @@ internal sealed class ReceiveBuffer
         HasUnexamined = false;
     }
 
+    /// <summary>Nearly every receive rents a small segment, which is too often for the lock of <see cref="BytePool"/>.</summary>
+    private static ArrayPool<byte> PoolOf(int size) => size == SegmentBytes ? ArrayPool<byte>.Shared : BytePool.Instance;
+
     private void FreeFirst()
     {
         _spare = _first!;
@@ -98,7 +106,7 @@ internal sealed class ReceiveBuffer
         public Segment? Close()
         {
             Segment? next = (Segment?)Next;
-            ArrayPool<byte>.Shared.Return(Array);
+            PoolOf(Array.Length).Return(Array);
             (Array, Memory, Next) = ([], default, null);
             return next;
         }

@@ -110,6 +110,26 @@ public sealed class FrameGuardTests
         Assert.Equal(sent, await FilterAsync(caller: null, sent, Assert.Fail));
     }
 
+    [Fact]
+    public async Task A_large_message_passes_in_few_segments()
+    {
+        const int BodyBytes = 10 << 20;
+        byte[] head = Message("sys.client", Client, "order", Request << 16)[..^50];
+        BinaryPrimitives.WriteInt32LittleEndian(head.AsSpan(4), BodyBytes);
+        byte[] sent = [.. head, .. new byte[BodyBytes]];
+        new Random(1).NextBytes(sent.AsSpan(head.Length));
+        GatewayReader reader = new(PipeReader.Create(new ReadOnlySequence<byte>(sent)), 0, Gateway, guard: null);
+
+        ReadOnlySequence<byte> passed = (await reader.ReadAsync(Ending)).Buffer;
+
+        Assert.True(passed.ToArray().AsSpan().SequenceEqual(sent));
+        int segments = 0;
+        foreach (ReadOnlyMemory<byte> _ in passed)
+            segments++;
+        Assert.InRange(segments, 1, 20);
+        await reader.CompleteAsync();
+    }
+
     /// <summary>Sends the handshake and the messages in small pieces, and returns the messages that Orleans would read.</summary>
     private static async Task<byte[]> FilterAsync(Caller? caller, byte[] messages, Action<string> onBroken)
     {

@@ -55,6 +55,27 @@ public sealed class SocketReaderTests : IAsyncLifetime
             },
             iter: 200);
 
+    [Fact]
+    public void A_large_message_is_received_in_few_segments()
+    {
+        byte[] message = new byte[10 << 20];
+        new Random(1).NextBytes(message);
+        ReceiveBuffer buffer = new();
+        int segments = 0;
+        for (int received = 0; received < message.Length; segments++)
+        {
+            Span<byte> space = buffer.GetSpace().Span;
+            int count = Math.Min(space.Length, message.Length - received);
+            message.AsSpan(received, count).CopyTo(space);
+            buffer.Commit(count);
+            received += count;
+        }
+
+        Assert.True(buffer.Bytes.ToArray().AsSpan().SequenceEqual(message));
+        Assert.InRange(segments, 1, 20);
+        buffer.Clear();
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
