@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 
 namespace Grid.Commands;
@@ -9,15 +10,13 @@ internal sealed partial class CommandContext
 {
     /// <summary>A commit with priority can have a batch, a condition in it, GRID.ACROSS and a command.</summary>
     private const int MaxDepth = 5;
-    private const int MaxRetainedArguments = 1024;
-
     /// <summary>A call with this many arguments would outlast its time slice, so it does not start on a shared thread.</summary>
     private const int LongCallArguments = 4096;
 
     /// <summary>The work that any command counts as.</summary>
     private const int StepsPerCommand = 16;
 
-    private readonly List<(int Start, int Length)>?[] _arguments = new List<(int, int)>?[MaxDepth];
+    private readonly PooledList<(int Start, int Length)>?[] _arguments = new PooledList<(int, int)>?[MaxDepth];
 
     private void CallInShard(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)
     {
@@ -25,7 +24,7 @@ internal sealed partial class CommandContext
         if (_depth == MaxDepth)
             throw CommandException.Limit($"a call can nest commands at most {MaxDepth} deep");
         (string outerKeyspace, RespWriter outerReply) = (Keyspace, Reply);
-        List<(int, int)> ranges = _arguments[_depth] ??= [];
+        PooledList<(int Start, int Length)> ranges = _arguments[_depth] ??= [];
         _depth++;
         try
         {
@@ -39,8 +38,7 @@ internal sealed partial class CommandContext
         {
             (Keyspace, Reply) = (outerKeyspace, outerReply);
             _depth--;
-            if (ranges.Capacity > MaxRetainedArguments && !HasYielded)
-                _arguments[_depth] = null;
+            ranges.Release();
         }
     }
 

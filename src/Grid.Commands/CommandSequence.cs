@@ -1,5 +1,5 @@
-using System.Runtime.InteropServices;
 using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 
 namespace Grid.Commands;
@@ -17,7 +17,7 @@ internal readonly ref struct CommandSequence
     /// <param name="arguments">An empty list, which must not change while the sequence is in use.</param>
     /// <param name="starts">Another such list.</param>
     /// <exception cref="MalformedException">A command is empty or incomplete.</exception>
-    public CommandSequence(ReadOnlySpan<byte> encoded, List<(int, int)> arguments, List<int> starts)
+    public CommandSequence(ReadOnlySpan<byte> encoded, PooledList<(int Start, int Length)> arguments, PooledList<int> starts)
     {
         starts.Add(0);
         for (SpanReader commands = new(encoded); commands.Remaining > 0;)
@@ -28,8 +28,8 @@ internal readonly ref struct CommandSequence
         }
 
         _encoded = encoded;
-        _arguments = CollectionsMarshal.AsSpan(arguments);
-        _starts = CollectionsMarshal.AsSpan(starts);
+        _arguments = arguments.Span;
+        _starts = starts.Span;
     }
 
     public int Count => _starts.Length - 1;

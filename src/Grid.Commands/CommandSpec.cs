@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 
 namespace Grid.Commands;
@@ -8,7 +9,7 @@ namespace Grid.Commands;
 internal delegate void CommandHandler(CommandContext context, CommandArguments arguments);
 
 /// <summary>Adds the indexes of a command's keys to a list. It must tolerate invalid arguments.</summary>
-internal delegate void KeyFinder(CommandArguments arguments, List<int> indexes);
+internal delegate void KeyFinder(CommandArguments arguments, PooledList<int> indexes);
 
 /// <summary>Starts the searches that a sequence of commands will make in the collection of an entry. It must tolerate invalid arguments.</summary>
 internal delegate void SearchForecast(CommandContext context, Entry entry, CommandSequence commands);
@@ -64,7 +65,7 @@ internal sealed record CommandSpec(string Name, int Arity, KeyAccess Access, Com
     public bool Accepts(int arguments) => Arity < 0 ? arguments >= -Arity : arguments == Arity;
 
     /// <summary>Adds the indexes of the keys. A first index of 0 means that the command has none.</summary>
-    public void FindKeys(CommandArguments arguments, List<int> indexes)
+    public void FindKeys(CommandArguments arguments, PooledList<int> indexes)
     {
         if (KeyFinder is not null)
         {

@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 
 namespace Grid.Commands;
@@ -46,7 +47,7 @@ internal static class KeyedItems
     {
         if (items is null)
             return 0;
-        RankList ranks = context.Transaction.Scratch.Ranks();
+        PooledList<long> ranks = context.Transaction.Scratch.Ranks();
         for (int i = 0; i < keys.Count; i++)
         {
             if (items.Find(keys[i], out long rank))

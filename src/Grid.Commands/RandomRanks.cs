@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 
 namespace Grid.Commands;
@@ -21,9 +22,9 @@ internal static class RandomRanks
 
     /// <summary>Returns up to <paramref name="count"/> distinct ranks or, if it is negative, that many ranks that can repeat.</summary>
     /// <returns>The list of the transaction's <see cref="Scratch"/>.</returns>
-    public static RankList Choose(CommandContext context, long length, long count)
+    public static PooledList<long> Choose(CommandContext context, long length, long count)
     {
-        RankList ranks = context.Transaction.Scratch.Ranks();
+        PooledList<long> ranks = context.Transaction.Scratch.Ranks();
         long choices = length == 0 ? 0 : count < 0 ? -count : Math.Min(count, length);
         if (choices > MaxChoices)
             throw new CommandException($"ERR value is out of range, a command can choose at most {MaxChoices} random elements");

@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 
 namespace Grid.Commands.Batches;
@@ -27,7 +28,7 @@ internal sealed class AcrossCommand(CommandContext context, KeyAccess access)
     {
         CommandArguments nested = CommandArguments.Parse(arguments[1], []);
         CommandSpec spec = context.Find(nested);
-        List<int> keys = [];
+        PooledList<int> keys = [];
         spec.FindKeys(nested, keys);
         if (spec.Access == KeyAccess.None || keys.Count == 0)
             throw new CommandException($"ERR {spec.Name} cannot be used across keyspaces");

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Grid.Commands.SortedSets;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 
@@ -33,7 +34,7 @@ internal static class GeoCommands
             KeyFinder = canStore ? (arguments, indexes) => FindKeys(arguments, syntax, indexes) : null,
         };
 
-    private static void FindKeys(CommandArguments arguments, GeoSyntax syntax, List<int> indexes)
+    private static void FindKeys(CommandArguments arguments, GeoSyntax syntax, PooledList<int> indexes)
     {
         int destination = 0;
         for (int i = GeoQuery.FirstOptionOf(syntax); i < arguments.Count; i++)

@@ -80,7 +80,7 @@ internal struct Hash
     public readonly bool IsPast(long expiry) => expiry != 0 && expiry <= Transaction.NowMs && !Transaction.IsReplay;
 
     /// <summary>Converts indexes among the fields to the ranks of their items.</summary>
-    public readonly void ToRanks(RankList indexes)
+    public readonly void ToRanks(PooledList<long> indexes)
     {
         if (!CanExpire)
             return;

@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 
@@ -137,7 +138,7 @@ internal static class HashCommands
         RespWriter reply = context.Reply;
         (long count, bool withValues) = arguments.Count == 2 ? (1, false) : RandomRanks.ParseCount(arguments, "WITHVALUES"u8);
         Hash hash = Hash.Open(context, arguments[1]);
-        RankList ranks = RandomRanks.Choose(context, hash.Count, count);
+        PooledList<long> ranks = RandomRanks.Choose(context, hash.Count, count);
         hash.ToRanks(ranks);
         if (arguments.Count > 2)
             reply.Array(withValues && !reply.IsResp3 ? 2 * ranks.Count : ranks.Count);

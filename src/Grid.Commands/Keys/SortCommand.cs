@@ -62,7 +62,7 @@ internal sealed class SortCommand
         new("SORT_RO", -2, KeyAccess.Read, static (c, a) => new SortCommand(c, a, canStore: false).Run(a)),
     ];
 
-    private static void FindKeys(CommandArguments arguments, List<int> indexes)
+    private static void FindKeys(CommandArguments arguments, PooledList<int> indexes)
     {
         int store = 0;
         for (int i = 2; i < arguments.Count; i++)

@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 
@@ -57,7 +58,7 @@ internal static class ListCommands
                 throw CommandException.Syntax();
         }
 
-        RankList ranks = Search(context, Find(context, arguments), arguments[2], occurrence, count ?? 1, maxLength);
+        PooledList<long> ranks = Search(context, Find(context, arguments), arguments[2], occurrence, count ?? 1, maxLength);
         if (count is not null)
             context.Reply.Array(ranks.Count);
         else if (ranks.Count == 0)
@@ -78,10 +79,10 @@ internal static class ListCommands
     /// <param name="occurrence">The first match to return, from 1. If it is negative, the search starts at the end.</param>
     /// <param name="count">The maximum number of ranks, or 0 for all.</param>
     /// <param name="maxLength">The maximum number of elements to compare, or 0 for all.</param>
-    private static RankList Search(
+    private static PooledList<long> Search(
         CommandContext context, Collection? list, ReadOnlySpan<byte> value, long occurrence, long count, long maxLength)
     {
-        RankList ranks = context.Transaction.Scratch.Ranks();
+        PooledList<long> ranks = context.Transaction.Scratch.Ranks();
         long length = Math.Min(list?.Count ?? 0, maxLength == 0 ? long.MaxValue : maxLength), skipped = Math.Abs(occurrence) - 1;
         for (long i = 0; i < length && (count == 0 || ranks.Count < count); i++)
         {
@@ -119,7 +120,7 @@ internal static class ListCommands
     {
         long count = arguments.Negatable(2);
         Collection? list = Find(context, arguments);
-        RankList ranks = Search(context, list, arguments[3], occurrence: count < 0 ? -1 : 1, Math.Abs(count), maxLength: 0);
+        PooledList<long> ranks = Search(context, list, arguments[3], occurrence: count < 0 ? -1 : 1, Math.Abs(count), maxLength: 0);
         list?.RemoveAll(ranks.Span);
         context.Reply.Integer(ranks.Count);
     }

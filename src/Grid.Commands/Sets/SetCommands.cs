@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 
@@ -61,7 +62,7 @@ internal static class SetCommands
 
         long count = arguments.Count == 3 ? arguments.Negatable(2) : throw CommandException.Syntax();
         Collection? set = Find(context, arguments);
-        RankList ranks = RandomRanks.Choose(context, set?.Count ?? 0, count);
+        PooledList<long> ranks = RandomRanks.Choose(context, set?.Count ?? 0, count);
         context.Reply.Array(ranks.Count);
         foreach (long rank in ranks)
             context.Reply.Bulk(set![rank].Key);
@@ -83,7 +84,7 @@ internal static class SetCommands
         }
         else
         {
-            RankList ranks = RandomRanks.Choose(context, set.Count, count.Value);
+            PooledList<long> ranks = RandomRanks.Choose(context, set.Count, count.Value);
             context.Reply.Set(ranks.Count);
             foreach (long rank in ranks)
                 context.Reply.Bulk(set[rank].Key);

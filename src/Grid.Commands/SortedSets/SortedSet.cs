@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 
@@ -143,7 +144,7 @@ internal readonly struct SortedSet(Collection? items, CommandContext context) : 
     /// <summary>Removes some members, which can repeat, and returns how many there were.</summary>
     public long Remove(CommandArguments members)
     {
-        RankList ranks = context.Transaction.Scratch.Ranks();
+        PooledList<long> ranks = context.Transaction.Scratch.Ranks();
         for (int i = 0; i < members.Count; i++)
         {
             if (!Find(members[i], out long rank))
@@ -167,7 +168,7 @@ internal readonly struct SortedSet(Collection? items, CommandContext context) : 
 
         // The range is contiguous in one order. Its members are scattered in the other.
         context.Transaction.Spend(range.Count * StepsPerSearch);
-        RankList ranks = context.Transaction.Scratch.Ranks();
+        PooledList<long> ranks = context.Transaction.Scratch.Ranks();
         for (long rank = range.First; rank < range.First + range.Count; rank++)
         {
             ScoredMember scored = At(range.Order, rank);

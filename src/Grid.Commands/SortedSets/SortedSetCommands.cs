@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Storage.Collections;
@@ -205,7 +206,7 @@ internal static class SortedSetCommands
     {
         (long count, bool withScores) = arguments.Count == 2 ? (1, false) : RandomRanks.ParseCount(arguments, "WITHSCORES"u8);
         SortedSet set = SortedSet.Open(context, arguments[1]);
-        RankList ranks = RandomRanks.Choose(context, set.Count, count);
+        PooledList<long> ranks = RandomRanks.Choose(context, set.Count, count);
         if (arguments.Count > 2)
             ScoredMember.BeginArray(context.Reply, ranks.Count, withScores);
         else if (ranks.Count == 0)

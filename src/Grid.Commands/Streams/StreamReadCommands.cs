@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 
@@ -7,7 +8,7 @@ namespace Grid.Commands.Streams;
 /// <summary>XREAD and XREADGROUP. They validate BLOCK but never wait: the caller waits for a change of the key and retries.</summary>
 internal static class StreamReadCommands
 {
-    public static void FindKeys(CommandArguments arguments, List<int> indexes)
+    public static void FindKeys(CommandArguments arguments, PooledList<int> indexes)
     {
         int i = 1;
         while (i < arguments.Count && !arguments.Is(i, "STREAMS"u8))

@@ -9,9 +9,9 @@ internal sealed class Scratch
 
     private readonly ReusableBuffer _bytes = new();
     private readonly ReusableBuffer _key = new();
-    private readonly RankList _ranks = new();
-    private List<(int, int)>? _argumentRanges;
-    private List<int>? _commandStarts;
+    private readonly PooledList<long> _ranks = new();
+    private readonly PooledList<(int Start, int Length)> _argumentRanges = new();
+    private readonly PooledList<int> _commandStarts = new();
     private NewKeys? _newKeys;
 
     /// <summary>Returns an empty buffer.</summary>
@@ -33,7 +33,7 @@ internal sealed class Scratch
     public Span<byte> Key(int length) => _key.Buffer.GetSpan(length);
 
     /// <summary>Returns an empty list.</summary>
-    public RankList Ranks()
+    public PooledList<long> Ranks()
     {
         _ranks.Clear();
         return _ranks;
@@ -42,8 +42,8 @@ internal sealed class Scratch
     /// <summary>Splits the sequence of a call. Its commands don't invalidate it.</summary>
     public CommandSequence Sequence(ReadOnlySpan<byte> encoded)
     {
-        (_argumentRanges ??= []).Clear();
-        (_commandStarts ??= []).Clear();
+        _argumentRanges.Clear();
+        _commandStarts.Clear();
         return new CommandSequence(encoded, _argumentRanges, _commandStarts);
     }
 
@@ -55,9 +55,9 @@ internal sealed class Scratch
     {
         _bytes.Clear();
         _key.Clear();
-        _ranks.Clear();
-        if (_argumentRanges?.Capacity > MaxRetainedElements)
-            _argumentRanges = null;
+        _ranks.Release();
+        _argumentRanges.Release();
+        _commandStarts.Release();
         if (_newKeys?.Capacity > MaxRetainedElements)
             _newKeys = null;
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Commands;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
@@ -13,7 +14,7 @@ internal readonly record struct KeyUse(string Keyspace, int Index, bool IsWritte
 /// <summary>Finds the keys that a translated command reads and writes. Reusable and not thread-safe.</summary>
 internal sealed class CommandKeys
 {
-    private readonly List<int> _indexes = [];
+    private readonly PooledList<int> _indexes = [];
     private readonly List<KeyUse> _uses = [];
 
     /// <summary>Returns the keys of a command of the engine. The list is valid until the next call.</summary>

@@ -23,7 +23,7 @@ internal sealed class CommandTranslator(SourceSettings settings, IFollowTarget t
         "XCFGSET", "XIDMPRECORD", "XNACK");
 
     private readonly ReusableBuffer _encoded = new();
-    private readonly List<(int Start, int Length)> _ranges = [];
+    private readonly PooledList<(int Start, int Length)> _ranges = [];
     private readonly CommandKeys _keys = new();
 
     /// <summary>Returns whether Grid can follow a source on which clients call a command that writes.</summary>

@@ -1,5 +1,6 @@
 using Grid.Commands;
 using Grid.Following.Links;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
@@ -13,7 +14,7 @@ internal sealed class RoundApplier(CommandStream stream, StaleKeys stale)
 {
     private readonly CommandRound _filtered = new();
     private readonly CommandKeys _keys = new();
-    private readonly List<(int Start, int Length)> _ranges = [];
+    private readonly PooledList<(int Start, int Length)> _ranges = [];
 
     /// <summary>Applies the complete groups of a round.</summary>
     /// <exception cref="FollowException">A group failed that no copy can replace. The groups before it are applied.</exception>

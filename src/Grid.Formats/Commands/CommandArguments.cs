@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using System.Text;
 using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Commands;
 
@@ -22,17 +22,17 @@ internal readonly ref struct CommandArguments(ReadOnlySpan<byte> bytes, ReadOnly
     /// <param name="encoded">The command.</param>
     /// <param name="ranges">Reusable storage, which must not change while the result is in use.</param>
     /// <exception cref="MalformedException">The command is empty or incomplete.</exception>
-    public static CommandArguments Parse(ReadOnlySpan<byte> encoded, List<(int Start, int Length)> ranges)
+    public static CommandArguments Parse(ReadOnlySpan<byte> encoded, PooledList<(int Start, int Length)> ranges)
     {
         ranges.Clear();
         Split(encoded, 0, ranges);
-        return new CommandArguments(encoded, CollectionsMarshal.AsSpan(ranges));
+        return new CommandArguments(encoded, ranges.Span);
     }
 
     /// <summary>Adds the ranges of the arguments from <paramref name="position"/> to the end of the bytes.</summary>
     /// <exception cref="MalformedException">The command is empty or incomplete.</exception>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static void Split(ReadOnlySpan<byte> encoded, int position, List<(int Start, int Length)> ranges)
+    public static void Split(ReadOnlySpan<byte> encoded, int position, PooledList<(int Start, int Length)> ranges)
     {
         do
         {

@@ -28,7 +28,7 @@ internal sealed class LeasedCommands : IShardRules, ICallThread
 
     private readonly CommandContext _context;
     private readonly CommandHost _host;
-    private readonly List<(int, int)> _arguments = [];
+    private readonly PooledList<(int Start, int Length)> _arguments = [];
     private readonly ReusableBuffer _reply = new();
 
     public LeasedCommands(ShardCopy copy, CommandHost host)

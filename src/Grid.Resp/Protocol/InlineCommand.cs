@@ -15,7 +15,7 @@ internal static class InlineCommand
     /// <summary>Encodes a line's words into an empty buffer and lists their positions.</summary>
     /// <returns>False if the line is blank.</returns>
     /// <exception cref="ProtocolException">The quotes are unbalanced, or the line is HTTP.</exception>
-    public static bool Encode(ReadOnlySpan<byte> line, PooledBuffer command, List<(int Start, int Length)> ranges)
+    public static bool Encode(ReadOnlySpan<byte> line, PooledBuffer command, PooledList<(int Start, int Length)> ranges)
     {
         CommandWriter writer = new(command);
         PooledBuffer word = PooledBuffer.Rent(line.Length);

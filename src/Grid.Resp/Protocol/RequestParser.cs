@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Grid.Client;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -17,18 +16,16 @@ internal sealed class RequestParser
     public const int MaxAnonymousArguments = 10;
     public const int MaxAnonymousBulkBytes = 16 << 10;
 
-    private const int MaxRetainedArguments = 64;
-
     private readonly ReusableBuffer _command = new();
     private RespScanner _scanner;
-    private List<(int Start, int Length)> _ranges = [];
+    private readonly PooledList<(int Start, int Length)> _ranges = [];
     private int _argumentsLeft;
 
     /// <summary>The last command. Valid until the next call.</summary>
     public ReadOnlySpan<byte> Encoded => _command.Buffer.Span;
 
     /// <inheritdoc cref="Encoded"/>
-    public CommandArguments Arguments => new(Encoded, CollectionsMarshal.AsSpan(_ranges));
+    public CommandArguments Arguments => new(Encoded, _ranges.Span);
 
     /// <summary>The size of the command that has been received in part.</summary>
     public int UnfinishedBytes => _argumentsLeft > 0 ? Encoded.Length : 0;
@@ -63,8 +60,7 @@ internal sealed class RequestParser
         if (_argumentsLeft > 0)
             return;
         _command.Clear(isReused: false);
-        if (_ranges.Capacity > MaxRetainedArguments)
-            _ranges = [];
+        _ranges.Release();
     }
 
     private static bool TryParseLength(ReadOnlySpan<byte> line, out long length)

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 
@@ -7,7 +6,7 @@ namespace Grid.Resp.Protocol;
 /// <summary>A command that owns its bytes, so that it can outlive the parser's buffer.</summary>
 internal sealed class RespRequest
 {
-    private readonly List<(int Start, int Length)> _ranges = [];
+    private readonly PooledList<(int Start, int Length)> _ranges = [];
 
     /// <summary>Copies an encoded command.</summary>
     public RespRequest(ReadOnlySpan<byte> encoded)
@@ -18,7 +17,7 @@ internal sealed class RespRequest
 
     public byte[] Encoded { get; }
 
-    public CommandArguments Arguments => new(Encoded, CollectionsMarshal.AsSpan(_ranges));
+    public CommandArguments Arguments => new(Encoded, _ranges.Span);
 
     /// <summary>Returns the encoded arguments that follow one.</summary>
     public ReadOnlyMemory<byte> EncodedAfter(int index) => Encoded.AsMemory(_ranges[index].Start + _ranges[index].Length);

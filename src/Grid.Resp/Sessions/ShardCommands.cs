@@ -1,7 +1,7 @@
-using System.Runtime.InteropServices;
 using Grid.Client;
 using Grid.Commands;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Resp.Protocol;
@@ -19,10 +19,8 @@ internal static class ShardCommands
     /// <summary>A command on several shards with more keys runs as a barrier, which has the longer timeout of a transaction.</summary>
     private const int MaxQuickKeys = 10_000;
 
-    private const int MaxRetainedKeys = 1024;
-
     [ThreadStatic]
-    private static List<int>? _keys;
+    private static PooledList<int>? _keys;
 
     /// <summary>The routing key of a command without keys.</summary>
     public static ReadOnlySpan<byte> NoKey => "{}"u8;
@@ -94,10 +92,10 @@ internal static class ShardCommands
     /// <summary>Returns the indexes of a command's keys. They are valid until this thread's next call.</summary>
     public static ReadOnlySpan<int> FindKeys(CommandSpec spec, CommandArguments arguments)
     {
-        List<int> keys = _keys is { Capacity: <= MaxRetainedKeys } ? _keys : _keys = [];
-        keys.Clear();
+        PooledList<int> keys = _keys ??= [];
+        keys.Release();
         spec.FindKeys(arguments, keys);
-        return CollectionsMarshal.AsSpan(keys);
+        return keys.Span;
     }
 
     /// <summary>Returns whether a command is too large to run as one transaction on several shards.</summary>
@@ -106,10 +104,13 @@ internal static class ShardCommands
 
     /// <summary>Returns whether the keys of a command are on several shards.</summary>
     /// <exception cref="CommandException">An argument is not a valid key.</exception>
-    public static bool SpansShards(RespSession session, CommandSpec spec, CommandArguments arguments)
+    public static bool SpansShards(RespSession session, CommandSpec spec, CommandArguments arguments) =>
+        SpansShards(session, arguments, FindKeys(spec, arguments));
+
+    private static bool SpansShards(RespSession session, CommandArguments arguments, ReadOnlySpan<int> keys)
     {
         (int first, bool spans) = (-1, false);
-        foreach (int index in FindKeys(spec, arguments))
+        foreach (int index in keys)
         {
             int shard = session.Server.Data.ShardOf(session.State.Keyspace, CheckKey(arguments[index]));
             first = first < 0 ? shard : first;
@@ -146,7 +147,7 @@ internal static class ShardCommands
             Key = CheckKey(arguments[keys[0]]),
             Value = encoded,
         };
-        return (keys.Length == 1 || !SpansShards(session, spec, arguments))
+        return (keys.Length == 1 || !SpansShards(session, arguments, keys))
             && session.Direct.TryAdd(command, operation, encoded);
     }
 
@@ -176,7 +177,7 @@ internal static class ShardCommands
             Command = command.Name,
             IsGroupable = command.Spec.IsGroupable && keys.Length <= CallGroup.MaxKeysPerCall,
             IsInsertion = command.Has(CommandTraits.Insertion),
-            IsBarrier = command.Has(CommandTraits.Barrier) || (keys.Length > MaxQuickKeys && SpansShards(session, command.Spec, arguments)),
+            IsBarrier = command.Has(CommandTraits.Barrier) || (keys.Length > MaxQuickKeys && SpansShards(session, arguments, keys)),
         };
         if (keys.Length > 1)
             call.AddKeys(arguments, keys);

@@ -14,7 +14,8 @@ internal sealed class LogReplayer(ReplayStore store, Func<int, string> keyspaceO
     private static readonly ReadOnlyMemory<byte> Delete = "DEL"u8.ToArray();
 
     private readonly ReusableBuffer _encoded = new();
-    private readonly List<(int Start, int Length)> _ranges = [];
+    private readonly PooledList<(int Start, int Length)> _ranges = [];
+    private readonly PooledList<int> _keyIndexes = [];
 
     /// <summary>The selected database.</summary>
     public int Database { get; set; }
@@ -100,17 +101,18 @@ internal sealed class LogReplayer(ReplayStore store, Func<int, string> keyspaceO
     {
         if (CommandTable.Standard.Find(words[0].Span) is not { CanWrite: true } spec || spec.Name.StartsWith("GRID.", StringComparison.Ordinal))
             return false;
-        List<int> keys = [];
-        spec.FindKeys(CommandArguments.Parse(Encode(words), _ranges), keys);
+        _keyIndexes.Clear();
+        spec.FindKeys(CommandArguments.Parse(Encode(words), _ranges), _keyIndexes);
+        int[] keys = _keyIndexes.Span.ToArray();
         bool replaces = Replaces(spec, words), isUnread = false;
         foreach (int key in keys)
         {
             if (!ReplayStore.IsValid(words[key].Span))
-                return keys.Count == 1 && await SkipInvalidKeyAsync(spec, words[key]);
+                return keys.Length == 1 && await SkipInvalidKeyAsync(spec, words[key]);
 
             // Any change of a value that is too long is skipped with it.
             if (!replaces && spec.Name is not ("SET" or "RESTORE") && store.IsTooLong(Database, words[key].Span))
-                return keys.Count == 1;
+                return keys.Length == 1;
             isUnread = await store.OpenAsync(Database, words[key], replaces);
         }
 
@@ -126,7 +128,7 @@ internal sealed class LogReplayer(ReplayStore store, Func<int, string> keyspaceO
         }
 
         // The server had accepted the command, so a string that cannot grow has reached Grid's limit.
-        bool isTooLong = keys.Count == 1 && (error == "LIMIT" || (error == "ERR" && spec.Name is "APPEND" or "SETRANGE" or "SETBIT"));
+        bool isTooLong = keys.Length == 1 && (error == "LIMIT" || (error == "ERR" && spec.Name is "APPEND" or "SETRANGE" or "SETBIT"));
         if (isTooLong)
             await SkipTooLongAsync(words[keys[0]], words[keys[0]].Length, error == "LIMIT" ? words.Max(static word => word.Length) : GridLimits.ValueBytesMax + 1);
         else if (isUnread)

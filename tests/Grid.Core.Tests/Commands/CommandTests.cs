@@ -119,7 +119,7 @@ public sealed class CommandTests : IDisposable
     {
         string[] words = command.Split(' ');
         CommandArguments arguments = CommandArguments.Parse(CommandRig.Encode(words), []);
-        List<int> indexes = [];
+        PooledList<int> indexes = [];
         CommandTable.Standard.Find(arguments[0])!.FindKeys(arguments, indexes);
         Assert.Equal(keys, string.Join(' ', indexes.Select(index => words[index])));
     }
