@@ -1,9 +1,14 @@
+using System.Text;
 using Grid.Caching;
 using Grid.Client;
+using Grid.Client.Commands;
+using Grid.Client.Keyspaces;
+using Grid.Formats.Operations;
 using Grid.Testing;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
+using Xunit;
 
 namespace Grid.Cluster.Tests.Growth;
 
@@ -46,6 +51,21 @@ internal sealed class GrowthRig : IAsyncDisposable
         string note = new('n', 300);
         await purchases.SetManyAsync([.. Enumerable.Range(0, count).Select(i => KeyValuePair.Create(i, new Purchase(i / 10, i, note)))]);
         return purchases;
+    }
+
+    /// <summary>Returns a call of a Redis command that reads. Its first argument must be a key.</summary>
+    public Func<Task> Read(string name, params string[] arguments)
+    {
+        using CommandBuilder command = CommandBuilder.Start(Encoding.ASCII.GetBytes(name));
+        foreach (string argument in arguments)
+            command.Add(argument);
+        byte[] encoded = command.Written.ToArray();
+        byte[] key = Encoding.UTF8.GetBytes(arguments[0]);
+        return async () =>
+        {
+            Operation read = new() { Kind = OperationKind.ReadCommand, Value = encoded };
+            Assert.True(await ClusterChannel.Of(Keys).Calls.Command(key, read, Readers.IsOk, null, default, default));
+        };
     }
 
     public ValueTask DisposeAsync() => _services.DisposeAsync();

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Cluster.Tests.Collections;
 using Grid.WorkQueues;
 using Microsoft.Extensions.Caching.Distributed;
 using static Grid.Cluster.Tests.Growth.GrowthRig;
@@ -87,6 +88,32 @@ internal static class GrowthRows
                 await set.AddManyAsync(Names(size));
             return async () => await sets[0].CountIntersectionAsync([sets[1]], limit: 10);
         }),
+        new("remove a tenth of a sorted set", 5000, Linear, static async (rig, size) =>
+        {
+            GridSortedSet<string> board = rig.Keys.GetSortedSet<string>("board");
+            await board.AddManyAsync([.. Names(size).Select(static (name, i) => new ScoredMember<string>(name, i))]);
+            return async () => await board.RemoveByRankAsync(0, (size / 10) - 1);
+        }),
+        new("pop among callers in separate lines", 20, Logarithmic, static async (rig, size) =>
+        {
+            GridList<int> queue = rig.Keys.GetList<int>("queue");
+            Queue<Task> pops = [];
+            foreach (string line in Names(size))
+            {
+                rig.Time.Advance(TimeSpan.FromMilliseconds(1));
+                pops.Enqueue(await SeparateLine.JoinAsync(rig.Keys, queue.Key, line, () => queue.PopAsync()));
+            }
+
+            return async () =>
+            {
+                // The work that follows a pop is not awaited, so one pop alone would vary too much.
+                for (int i = 0; i < 4; i++)
+                {
+                    await queue.PushAsync(1);
+                    await pops.Dequeue();
+                }
+            };
+        }),
         new("read a stream in a group", 100, Constant, static async (rig, size) =>
         {
             GridStream<string> stream = rig.Keys.GetStream<string>("stream");
@@ -94,6 +121,14 @@ internal static class GrowthRows
             await group.CreateAsync();
             await Task.WhenAll(Names(size).Select(async name => await stream.AppendAsync(name)));
             return async () => await group.AcknowledgeManyAsync([.. (await group.ReadAsync("consumer", 10)).Select(static e => e.Id)]);
+        }),
+        new("find no idle entry among pending ones", 200, Constant, static async (rig, size) =>
+        {
+            GridStream<string> stream = rig.Keys.GetStream<string>("stream");
+            await stream.GetGroup("group").CreateAsync();
+            await Task.WhenAll(Names(size).Select(async name => await stream.AppendAsync(name)));
+            await stream.GetGroup("group").ReadAsync("consumer", size);
+            return rig.Read("XPENDING", "stream", "group", "IDLE", "60000", "-", "+", "10");
         }),
     ];
 
@@ -104,6 +139,8 @@ internal static class GrowthRows
             string[] keys = await rig.FillAsync(size);
             return async () => await rig.Numbers.GetManyAtomicAsync(keys);
         }),
+        new("check many keys of one shard", 200, Constant, static (rig, size) =>
+            Task.FromResult(rig.Read("EXISTS", [.. Names(size).Select(static name => $"{{tag}}{name}")]))),
         new("read and write each key in a transaction", 30, Linear, static async (rig, size) =>
         {
             string[] keys = await rig.FillAsync(size);
