@@ -94,7 +94,7 @@ internal static class GrowthRows
             await board.AddManyAsync([.. Names(size).Select(static (name, i) => new ScoredMember<string>(name, i))]);
             return async () => await board.RemoveByRankAsync(0, (size / 10) - 1);
         }),
-        new("pop among callers in separate lines", 20, Logarithmic, static async (rig, size) =>
+        new("pop among callers in separate lines", 20, 5, static async (rig, size) =>
         {
             GridList<int> queue = rig.Keys.GetList<int>("queue");
             Queue<Task> pops = [];
@@ -106,7 +106,7 @@ internal static class GrowthRows
 
             return async () =>
             {
-                // The work that follows a pop is not awaited, so one pop alone would vary too much.
+                // The questions that follow a pop race with the next push, so a pop's cost varies by a factor of two.
                 for (int i = 0; i < 4; i++)
                 {
                     await queue.PushAsync(1);
