@@ -89,7 +89,17 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
             if ((await ReadUniquenessAsync(definition, token).ConfigureAwait(false))?.Id != id)
                 throw Dropped(definition);
         });
-        GridException? violation = await search.RunAsync(token).ConfigureAwait(false);
+        GridException? violation;
+        try
+        {
+            violation = await search.RunAsync(token).ConfigureAwait(false);
+        }
+        catch (GridAccessDeniedException denial)
+        {
+            // No retry of this user could verify the index, so it must not keep rejecting writes.
+            violation = denial;
+        }
+
         await Store.EndVerificationAsync(_calls.Name, definition.Name, id, isVerified: violation is null, token).ConfigureAwait(false);
         if (violation is not null)
             throw violation;

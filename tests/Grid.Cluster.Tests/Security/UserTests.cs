@@ -112,6 +112,21 @@ public sealed partial class UserTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_unique_index_that_its_creator_may_not_verify_rejects_no_write()
+    {
+        await AddAsync("boss", "*=all", "boss's");
+        await AddAsync("shop", "sales=read,write,administer", "shop's");
+        using IHost host = await StartClientAsync("Security:User=shop", "Security:UserPassword=shop's");
+        IKeyspace<string, Sale> sales = EmbeddedHost.GridOf(host).GetKeyspace<string, Sale>("sales");
+        await sales.SetAsync("1", new Sale("ada", 5), cancellationToken: Token);
+
+        await DeniedAsync(() => sales.CreateUniqueIndexAsync(static sale => sale.Total, cancellationToken: Token).AsTask());
+
+        Assert.False(Assert.Single(await sales.GetIndexesAsync(Token)).IsUnique);
+        await host.StopAsync(CancellationToken.None);
+    }
+
+    [Fact]
     public async Task A_query_on_a_direct_connection_needs_both_read_and_scan()
     {
         await AddAsync("boss", "*=all", "boss's");
