@@ -23,6 +23,7 @@ internal static class Refusals
     public static GridUnavailableException RequiresTls(EndPoint? gateway, Exception? cause = null) => new(
         $"The silo at {gateway} accepts only encrypted connections. Configure a client certificate with " +
         $"{GridSecurityOptions.Section}:{nameof(GridSecurityOptions.Certificate)} and {nameof(GridSecurityOptions.Authority)}. " +
+        "An application with a GridSecurity section reads only that. " +
         $"A named client reads GridClients:NAME:{GridSecurityOptions.Section}, and GridConnection takes {nameof(GridSecurityOptions)}.",
         cause)
     { IsPermanent = true };

@@ -41,7 +41,7 @@ internal static partial class GridFactory
     public static GridClient CreateDirect(
         GridClientOptions options, ClusterTarget target, ClusterSecurity security, IServiceProvider services)
     {
-        security.Validate();
+        SecuritySection.Validate(security, services.GetService<IConfiguration>());
         ThreadPoolWorkQueue work = new();
         GatewayDialer dialer = new(target, security, work, TimeOf(services)) { PollsForReplies = options.PollForReplies };
         DirectTransport transport = new(target, dialer, TimeProvider.System, LoggersOf(services))

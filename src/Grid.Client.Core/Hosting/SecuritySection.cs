@@ -1,4 +1,6 @@
+using Grid.Client.Security;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Client.Hosting;
 
@@ -39,6 +41,22 @@ internal static class SecuritySection
     {
         if (configuration is not null && IsForGrid(configuration))
             Bind(configuration.GetSection(NameIn(configuration)), options);
+    }
+
+    /// <summary>Validates a client's settings. An error in the shared section can be due to a key of the application.</summary>
+    /// <inheritdoc cref="ClusterSecurity.Validate" path="/exception"/>
+    public static void Validate(ClusterSecurity security, IConfiguration? configuration)
+    {
+        try
+        {
+            security.Validate();
+        }
+        catch (OptionsValidationException wrong)
+            when (configuration is not null && NameIn(configuration) != Exclusive && IsForGrid(configuration))
+        {
+            string remedy = $"If that key is the application's own, move Grid's settings to a section named {Exclusive}.";
+            throw new OptionsValidationException(wrong.OptionsName, wrong.OptionsType, [$"{wrong.Message} {remedy}"]);
+        }
     }
 
     /// <summary>Sets the options that a section has.</summary>

@@ -175,6 +175,16 @@ public sealed class GridConnectionTests(EmbeddedSilo silo) : IClassFixture<Embed
     }
 
     [Fact]
+    public async Task A_key_of_the_application_that_collides_leads_to_the_other_section()
+    {
+        using IHost host = EmbeddedHost.Build(static builder => builder.AddGridClient(), "Security:Certificate=missing.pfx");
+
+        Exception collision = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(Token));
+
+        Assert.EndsWith("a section named GridSecurity.", collision.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_second_connection_name_is_refused()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
