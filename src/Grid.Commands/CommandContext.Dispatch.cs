@@ -10,6 +10,7 @@ internal sealed partial class CommandContext
 {
     /// <summary>A commit with priority can have a batch, a condition in it, GRID.ACROSS and a command.</summary>
     private const int MaxDepth = 5;
+
     /// <summary>A call with this many arguments would outlast its time slice, so it does not start on a shared thread.</summary>
     private const int LongCallArguments = 4096;
 
