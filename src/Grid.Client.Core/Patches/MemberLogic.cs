@@ -76,13 +76,16 @@ internal static class MemberLogic
             && Array.Exists(next.GetParameters(), parameter => IsSame(parameter.Name, member)) && OnlyAssigns(next, member);
     }
 
-    /// <summary>Returns whether a method reads a member of its object, also through the methods to which it can pass the object.</summary>
+    /// <summary>Returns whether a method can read a member of its object, also through the methods that it calls.</summary>
     private static bool Uses(MethodBase? start, Type owner, string member, bool countsWrites)
     {
         List<MethodBase> methods = start is null ? [] : [start];
         for (int next = 0; next < methods.Count; next++)
         {
-            foreach (Instruction step in Instruction.Decode(methods[next]))
+            MethodBase method = methods[next];
+            if (!method.IsStatic && method.DeclaringType!.IsAssignableFrom(owner) && ObjectEscape.HappensIn(method))
+                return true;
+            foreach (Instruction step in Instruction.Decode(method))
             {
                 if (step.Member is not { DeclaringType: { } declaring } used)
                     continue;

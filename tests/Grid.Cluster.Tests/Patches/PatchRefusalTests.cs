@@ -33,11 +33,23 @@ public sealed class PatchRefusalTests : IDisposable
         await RefusedAsync<Invoice>(p => p.Set(i => i.Buyer, "b"), "setter of Invoice.Customer uses Buyer");
         await RefusedAsync<Invoice>(p => p.Set(i => i.Secret, "s"), "Secret");
         await RefusedAsync<Checked>(p => p.Increment(c => c.Stock, -1), "constructor of Checked does more with Stock");
+        await RefusedAsync<Labeled>(p => p.Increment(l => l.Count, 1), "Labeled.Label is computed from Count");
+        await RefusedAsync<Totaled>(p => p.Increment(t => t.Count, 1), "Totaled.Total is computed from Count");
         await RefusedAsync<Notified>(p => p.Increment(n => n.Count, 1), "IJsonOnSerializing");
 
         // The other members of such types have no such code.
         Assert.Equal("""{"net":1,"copies":1}""", await PatchAsync<Invoice>("""{"net":1}""", p => p.Increment(i => i.Copies, 1)));
         Assert.Equal("""{"stock":1,"name":"b"}""", await PatchAsync<Checked>("""{"stock":1,"name":"a"}""", p => p.Set(c => c.Name, "b")));
+    }
+
+    [Fact]
+    public async Task A_GUID_key_matches_in_either_case()
+    {
+        const string Stored = """{"AAAAAAAA-0000-0000-0000-000000000000":5}""";
+        Guid key = new("aaaaaaaa-0000-0000-0000-000000000000");
+
+        Assert.Equal(Stored.Replace('5', '6'), await PatchAsync<Dictionary<Guid, int>>(Stored, p => p.Increment(map => map[key], 1)));
+        Assert.Equal("{}", await PatchAsync<Dictionary<Guid, int>>(Stored, p => p.Remove(map => map[key])));
     }
 
     [Fact]
@@ -176,6 +188,23 @@ public sealed class PatchRefusalTests : IDisposable
         public required string Name { get; init; }
 
         public int Count { get; set; }
+    }
+
+    internal sealed record Labeled(int Count)
+    {
+        public string Label => $"{this}";
+
+        public override string ToString() => $"{Count} items";
+    }
+
+    internal sealed record Totaled(int Count)
+    {
+        public int Total => new Calculator(this).Calculate();
+    }
+
+    internal sealed class Calculator(Totaled source)
+    {
+        public int Calculate() => 2 * source.Count;
     }
 
     internal sealed class Notified : IJsonOnSerializing

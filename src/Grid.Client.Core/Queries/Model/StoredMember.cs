@@ -79,7 +79,7 @@ internal sealed record StoredMember(StoredType Stored, int Scope)
     /// <summary>Returns the value of a dictionary's key. A key that is missing gives the default value of the type.</summary>
     public StoredMember Entry(object key) => Step(
         Stored.NameOfKey(Convert.ToString(key, CultureInfo.InvariantCulture)!),
-        StepKind.ExactMember,
+        key is Guid ? StepKind.Member : StepKind.ExactMember,
         Stored.For(Stored.ElementType!),
         initial => ((IDictionary)initial)[key] ?? Stored.ElementType!.Zero(),
         [Stored.ElementType!.Zero()]);
