@@ -45,11 +45,11 @@ public sealed class PatchRefusalTests : IDisposable
     [Fact]
     public async Task A_GUID_key_matches_in_either_case()
     {
-        const string Stored = """{"AAAAAAAA-0000-0000-0000-000000000000":5}""";
+        const string Stored = """{"counts":{"AAAAAAAA-0000-0000-0000-000000000000":5}}""";
         Guid key = new("aaaaaaaa-0000-0000-0000-000000000000");
 
-        Assert.Equal(Stored.Replace('5', '6'), await PatchAsync<Dictionary<Guid, int>>(Stored, p => p.Increment(map => map[key], 1)));
-        Assert.Equal("{}", await PatchAsync<Dictionary<Guid, int>>(Stored, p => p.Remove(map => map[key])));
+        Assert.Equal(Stored.Replace('5', '6'), await PatchAsync<Votes>(Stored, p => p.Increment(v => v.Counts[key], 1)));
+        Assert.Equal("""{"counts":{}}""", await PatchAsync<Votes>(Stored, p => p.Remove(v => v.Counts[key])));
     }
 
     [Fact]
@@ -189,6 +189,8 @@ public sealed class PatchRefusalTests : IDisposable
 
         public int Count { get; set; }
     }
+
+    internal sealed record Votes(Dictionary<Guid, int> Counts);
 
     internal sealed record Labeled(int Count)
     {
