@@ -57,10 +57,20 @@ public sealed class PostgreSqlEntityStoreTests(PostgreSqlDatabase database) : En
             store.MaxBatchSize = 1;
         });
 
-        await Task.WhenAll(Enumerable.Range(0, 30).Select(i => host.Rows.SetAsync($"{Name}{i}", new Product($"{Name}{i}", i)).AsTask()));
-
+        // Other tests clear all connection pools of the process.
         await using ShopContext context = Database.Open();
-        int[] pooled = await context.Database.SqlQuery<int>($"SELECT pid FROM pg_stat_activity WHERE application_name = {Name}").ToArrayAsync();
+        int[] pooled = [];
+        await Until.AnswersAsync("the pool has kept its connections", async () =>
+        {
+            string prefix = $"{Guid.NewGuid():N}";
+            IEnumerable<string> keys = Enumerable.Range(0, 30).Select(i => $"{prefix}{i}");
+            await Task.WhenAll(keys.Select(key => host.Rows.SetAsync(key, new Product(key, 1)).AsTask()));
+            pooled = await context.Database
+                .SqlQuery<int>($"SELECT pid FROM pg_stat_activity WHERE application_name = {Name}")
+                .ToArrayAsync();
+            return pooled.Length > 0;
+        });
+
         Assert.InRange(pooled.Length, 1, 2);
     }
 
