@@ -93,13 +93,15 @@ internal sealed class DegradedCluster(Degradations state, ApplicationData applic
         }
     }
 
-    /// <summary>Kills <see cref="Weakest"/>, and waits until the others have replaced its copies.</summary>
+    /// <summary>Kills <see cref="Weakest"/>, and waits until the others have replaced those of its copies that fit.</summary>
     public async Task LoseSiloAsync()
     {
         await WaitAsync("the cluster can lose a silo", static status => GridProcesses.IsWhole(status, 3));
         _machine.Kill(Weakest);
-        await WaitAsync("the others replace the silo", static status =>
-            status.Silos.All(static silo => silo.Name != Weakest) && GridProcesses.IsWhole(status, 3));
+        await WaitAsync("the others replace the silo", status => status.Silos.All(static silo => silo.Name != Weakest)
+            && (state == Degradations.NearlyFull
+                ? status.Shards.All(static shard => shard.Primary is not null)
+                : GridProcesses.IsWhole(status, 3)));
     }
 
     /// <summary>Gives the disks their space back, and waits until the running silos have saved everything.</summary>

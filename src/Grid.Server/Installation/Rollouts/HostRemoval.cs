@@ -72,14 +72,17 @@ internal sealed class HostRemoval(Rollout rollout)
             await rollout.Control.DrainAsync(address);
         }
 
-        await rollout.WaitAsync(silo, now => rollout.IsForced
+        await rollout.WaitAsync(silo, now => AcceptsFewerCopies(now)
             ? RolloutHealth.CheckMovesEnded(now, address)
             : RolloutHealth.CheckCanStop(now, silo.Name, others, isPermanent: true));
         if (!isLost || Cluster.Runner != SiloRunner.Systemd)
             await rollout.HostOf(silo).UninstallAsync();
         await rollout.WaitAsync(silo, now => RolloutHealth.Find(now, silo.Name) is not null ? $"{silo.Name} is still a member"
-            : rollout.IsForced ? null
+            : AcceptsFewerCopies(now) ? null
             : RolloutHealth.CheckSettled(now, others));
+
+        // The copies of a lost host are already gone, and those that don't fit on the others would be awaited forever.
+        bool AcceptsFewerCopies(ClusterStatus now) => rollout.IsForced || (isLost && RolloutHealth.LacksMemoryForCopies(now));
     }
 
     /// <summary>A name can be reassigned to a machine of another cluster, whose silo must not be uninstalled.</summary>

@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Silo.Resources;
 using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
 
 namespace Grid.Server.Installation.Rollouts;
@@ -41,6 +42,10 @@ internal static class RolloutHealth
     /// <summary>Checks that every shard has a copy on another silo, and that the copies which fit elsewhere have moved.</summary>
     public static string? CheckMovesEnded(ClusterStatus status, string? address) =>
         CheckCopies(status, required: 1, address) ?? (status.Rebalance?.State == "Moving" ? "the shards are being rebalanced" : null);
+
+    /// <summary>Returns whether a silo has refused a copy for which it has no memory.</summary>
+    public static bool LacksMemoryForCopies(ClusterStatus status) =>
+        status.ResourceWarnings?.Any(static warning => warning.Check == Condition.SyncLacksMemory.Check) is true;
 
     public static string? CheckSilos(ClusterStatus status, IEnumerable<string> names) => names
         .Select(name => Find(status, name) switch
