@@ -41,7 +41,7 @@ public sealed class SystemdGuestTests : IAsyncDisposable
     {
         const string Apply = "grid cluster apply --dry-run --set Security:Key=/home/silo.key";
         await RunAsync("cp -p /etc/grid/silo.key /home");
-        Assert.Contains("/home/silo.key", await _machine.ExpectAsync(Apply, ExitCode.Failed));
+        Assert.Contains("Security:Key is not the path of a file", await _machine.ExpectAsync(Apply, ExitCode.Failed));
         await RunAsync(@"printf '[Service]\nProtectHome=read-only\n' >/etc/systemd/system/grid.service.d/home.conf; systemctl daemon-reload");
         await _machine.ExpectAsync(Apply);
         Assert.DoesNotContain("grid", await RunAsync("systemctl --failed"));
