@@ -181,7 +181,6 @@ internal static class FirstSeeds
         [nameof(Mutant.TakesForeignPieces)] = 160,
         [nameof(Mutant.TakesLeaseForGranted)] = 9,
         [nameof(Mutant.TakesOldPermits)] = 27,
-        [nameof(Mutant.TakesOverFromLivePrimary)] = 15,
         [nameof(Mutant.TakesOverUnflushed)] = 131,
         [nameof(Mutant.TakesRepeatedItems)] = 2,
         [nameof(Mutant.TakesRevokedLease)] = 3,
@@ -211,7 +210,7 @@ internal static class FirstSeeds
         [nameof(RuntimeBug.HidesHigherEpoch)] = 197,
         [nameof(RuntimeBug.IgnoresOwnGrant)] = 2,
         [nameof(RuntimeBug.SuspendsWithoutCompare)] = 2,
-        [nameof(RuntimeBug.TakesOverFromLivePrimary)] = 5,
+        [nameof(RuntimeBug.TakesOverFromLivePrimary)] = 15,
         [nameof(RuntimeBug.TreatsTimeoutsAsFailures)] = 22,
         [nameof(RuntimeBug.VoidsGrantsOfTheLost)] = 13,
     };
