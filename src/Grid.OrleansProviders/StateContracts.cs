@@ -44,6 +44,13 @@ internal sealed class StateContracts(JsonSerializerSettings original) : DefaultC
         (contract.Converter ?? contract.InternalConverter) is not null
         || serializer.Converters.Any(converter => converter.CanConvert(contract.UnderlyingType));
 
+    protected override JsonContract CreateContract(Type objectType)
+    {
+        JsonContract contract = base.CreateContract(objectType);
+        StateDepth.Count(contract, original.MaxDepth);
+        return contract;
+    }
+
     protected override JsonDictionaryContract CreateDictionaryContract(Type objectType)
     {
         JsonDictionaryContract contract = base.CreateDictionaryContract(objectType);

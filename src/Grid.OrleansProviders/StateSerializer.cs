@@ -28,7 +28,9 @@ internal sealed class StateSerializer : IGrainStorageSerializer
         _configured = configured;
         _guard = guard;
         _subject = $"a write to grain storage '{storage}'";
-        Inner = configured;
+        Inner = configured.GetType() == typeof(OrleansGrainStorageSerializer) && FieldOf<Serializer>(configured) is { } binary
+            ? new BinaryStateSerializer(binary)
+            : configured;
         Settings = configured.GetType() == typeof(JsonGrainStorageSerializer)
             ? FieldOf<JsonSerializerSettings>(FieldOf<OrleansJsonSerializer>(configured))
             : null;
@@ -59,6 +61,7 @@ internal sealed class StateSerializer : IGrainStorageSerializer
     public BinaryData Serialize<T>(T? input)
     {
         using WrittenObjects objects = WrittenObjects.Record();
+        StateDepth.Reset();
         BinaryData written = Inner.Serialize(input);
         if (_check?.IsPlain(input, written) is false && FindLoss(input, written, objects.All.ToArray()) is { } loss)
             _guard.OnLoss(_subject, typeof(T), loss);
@@ -71,7 +74,7 @@ internal sealed class StateSerializer : IGrainStorageSerializer
         {
             return UnknownStateMembers.Read<T>(Inner, input);
         }
-        catch (JsonSerializationException) when (Inner != _configured)
+        catch (JsonSerializationException) when (Inner != _configured && Settings is not null)
         {
             // Orleans' own settings fill the initial value of a member whose stored type can't be constructed.
             return _configured.Deserialize<T>(input);
