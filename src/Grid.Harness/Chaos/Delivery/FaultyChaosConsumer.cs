@@ -19,6 +19,7 @@ internal sealed class FaultyChaosConsumer(DeliveryLog log, ConsumerSignals signa
     private StreamSubscriptionHandle<NumberedItem>? _handle;
     private StreamSequenceToken? _previous;
     private long _rewoundAt;
+    private NumberedItem? _awaited;
 
     private ConsumerFault? Fault => FaultyStreams.FaultOf(this.GetPrimaryKeyString());
 
@@ -56,13 +57,19 @@ internal sealed class FaultyChaosConsumer(DeliveryLog log, ConsumerSignals signa
         {
             // The item is recorded only when the rewind delivers it again.
             _rewoundAt = item.Number;
-            await _handle!.ResumeAsync(HandleAsync, _previous);
+            await _handle!.ResumeAsync(HandleAsync, OnRewindFailedAsync, _previous);
+            _awaited = item;
             return;
         }
 
+        _awaited = null;
         _previous = token;
         await FaultyStreams.RecordAsync(log, item);
     }
+
+    /// <summary>The item has been delivered once, so a trim can overtake the rewind. That is correct only if the gap is reported.</summary>
+    private Task OnRewindFailedAsync(Exception failure) =>
+        failure is DataNotAvailableException && _awaited is { } item ? FaultyStreams.RecordAsync(log, item) : Task.CompletedTask;
 
     /// <summary>The healthy subscriber of the other stream records the item.</summary>
     private Task RepublishAsync(NumberedItem item) =>
