@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Grid.Client;
 using Grid.Client.Serialization.Codecs;
+using Orleans.Serialization.Buffers;
 using Orleans.Serialization.Cloning;
 using Orleans.Serialization.Serializers;
 
@@ -56,7 +57,14 @@ public sealed class Copier_GridFailure : IDeepCopier<GridFailure>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Codec_GridException() : ExceptionCodec<GridException, Exception>(
     Field<int?>(nameof(GridException.Shard)),
-    Field<string>(nameof(GridException.Keyspace))), IBaseCodec<GridException>;
+    Field<string>(nameof(GridException.Keyspace))), IBaseCodec<GridException>
+{
+    private protected override void WriteBase<TBufferWriter>(ref Writer<TBufferWriter> writer, GridException value)
+    {
+        CodecProvider codecs = writer.Session.CodecProvider;
+        codecs.GetBaseCodec<Exception>().Serialize(ref writer, ExceptionStandIn.ForBaseOf(value, codecs));
+    }
+}
 
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Codec_GridTimeoutException() : ExceptionCodec<GridTimeoutException, GridException>;
