@@ -34,7 +34,7 @@ public sealed class SlowCallTests
         using ActivityListener listener = new()
         {
             ShouldListenTo = static source => source.Name == GridTelemetry.ActivitySourceName,
-            Sample = static (ref options) => options.Parent.TraceFlags == ActivityTraceFlags.Recorded
+            Sample = static (ref options) => options.Parent.TraceFlags.HasFlag(ActivityTraceFlags.Recorded)
                 ? ActivitySamplingResult.AllDataAndRecorded
                 : ActivitySamplingResult.None,
             ActivityStopped = spans.Enqueue,
@@ -67,10 +67,7 @@ public sealed class SlowCallTests
 
         bool AwaitsFrozenReplica(ReceivedSpan span) => Describe(span) == $"grid.wait replica {frozen}";
 
-        Activity CallOf(string trace) => CallsOf(trace).Single();
-
-        IEnumerable<Activity> CallsOf(string trace) =>
-            spans.Where(span => span.TraceId.ToHexString() == trace && span.DisplayName == "set slow-orders");
+        Activity CallOf(string trace) => spans.Single(span => span.TraceId.ToHexString() == trace && span.DisplayName == "set slow-orders");
 
         string? PrimaryOf(string trace) =>
             spans.FirstOrDefault(span => span.TraceId.ToHexString() == trace && span.DisplayName == "grid.batch") is { } batch
@@ -81,7 +78,6 @@ public sealed class SlowCallTests
         {
             using Activity caller = new Activity("caller") { ActivityTraceFlags = ActivityTraceFlags.Recorded }.Start();
             await orders.SetAsync(key, 1, default, new() { Timeout = Until.Limit }, TestContext.Current.CancellationToken);
-            await Until.TrueAsync("the call's span has ended", () => CallsOf(caller.TraceId.ToHexString()).Any());
             return caller.TraceId.ToHexString();
         }
     }
