@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.TypeChanges;
 
-/// <summary>Without the checks, these tests end their process with a stack overflow.</summary>
+/// <summary>Without the checks, a long chain ends the process with a stack overflow.</summary>
 public sealed class DeepStateTests : IAsyncDisposable
 {
     private readonly ObservedGrid _host = new(isStrict: false, StateStore.AddTo);
@@ -23,6 +23,16 @@ public sealed class DeepStateTests : IAsyncDisposable
 
         Assert.Throws<GridSerializationException>(() => serializer.Serialize(ChainOf(1_000_000)));
         Assert.Equal(wide, serializer.Deserialize<List<List<int>>>(serializer.Serialize(wide)));
+    }
+
+    [Fact]
+    public void Failed_writes_do_not_count_toward_the_depth_of_later_ones()
+    {
+        IGrainStorageSerializer serializer = new StateStore(_host).Serializer;
+        List<IEnumerable<int>> unreadable = [Enumerable.Range(0, 1).Select(static int (_) => throw new FormatException())];
+
+        for (int write = 0; write < 200; write++)
+            Assert.Throws<FormatException>(() => serializer.Serialize(unreadable));
     }
 
     [Fact]
