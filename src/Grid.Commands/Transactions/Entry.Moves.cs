@@ -57,7 +57,7 @@ internal sealed partial class Entry
         _change = source._change == KeyChangeKind.Expire ? null : source._change;
         _copiedBytes = 0;
         source._copiedBytes = 0;
-        source._body.Buffer.Truncate(0);
+        source._body.Truncate();
         source._patch?.Clear(isReused: true);
         (source._change, source._type, source._isCollectionOpen) = (KeyChangeKind.Delete, null, false);
     }
@@ -80,7 +80,7 @@ internal sealed partial class Entry
         _expiry = source._expiry;
         _change = null;
         _isCollectionOpen = false;
-        _body.Buffer.Truncate(0);
+        _body.Truncate();
         return true;
     }
 

@@ -113,7 +113,7 @@ internal sealed partial class Entry
     {
         (_change, _type, _isMoved, _expiry, _origin) = (change.Kind, change.Type, change.IsMoved, change.Expiry, this);
         _isUntouched = false;
-        _body.Buffer.Write(change.Body);
+        _body.Write(change.Body);
         if (change.Events is { } events)
             (_events = new()).Write(events.AsSpan());
 

@@ -16,7 +16,7 @@ internal sealed partial class Entry
     public bool IsUnchangedString => Type == EntryType.String && _change is null or KeyChangeKind.Expire;
 
     private ReadOnlySpan<byte> UnpatchedString =>
-        !Is(EntryType.String) ? default : _change == KeyChangeKind.Set ? _body.Buffer.Span : StoredString;
+        !Is(EntryType.String) ? default : _change == KeyChangeKind.Set ? _body.Span : StoredString;
 
     private ReadOnlySpan<byte> StoredString => _origin!._remote is { } remote ? remote.Value : LookUp().Value;
 
@@ -68,7 +68,7 @@ internal sealed partial class Entry
         long expiry = keepExpiry && Exists ? _expiry : transaction.DefaultExpiry(Keyspace);
         Replace(KeyChangeKind.Set, EntryType.String, value.Length);
         _expiry = expiry;
-        _body.Buffer.Write(value);
+        _body.Write(value);
     }
 
     /// <summary>Overwrites a part of a string, which is created or extended with zeros as needed. It keeps its expiry.</summary>
@@ -103,7 +103,7 @@ internal sealed partial class Entry
 
         if (_change != KeyChangeKind.Set)
             SetString(UnpatchedString, keepExpiry: true);
-        int growth = Math.Max(0, offset + bytes.Length - _body.Buffer.Length);
+        int growth = Math.Max(0, offset + bytes.Length - _body.Span.Length);
         BeginWrite(growth);
         _body.Buffer.GetSpan(growth)[..growth].Clear();
         _body.Buffer.Advance(growth);

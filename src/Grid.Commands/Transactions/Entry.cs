@@ -90,12 +90,12 @@ internal sealed partial class Entry(Transaction transaction)
     }
 
     /// <summary>The size of the stored entry or of the change, whichever is larger. Reading it makes the call depend on nothing.</summary>
-    public long RoughBytes => _change is null ? _origin?._storedBytes ?? 0 : Math.Max(_storedBytes, _body.Buffer.Length);
+    public long RoughBytes => _change is null ? _origin?._storedBytes ?? 0 : Math.Max(_storedBytes, _body.Span.Length);
 
     /// <summary>An estimate of the bytes that the change adds. It is negative if the entry shrinks.</summary>
     internal long Growth => _importedGrowth ?? Change switch
     {
-        KeyChangeKind.Set or KeyChangeKind.Create => Storage.Keyspace.BytesOf(Key.Length, _body.Buffer.Length, _expiry != 0) - _storedBytes,
+        KeyChangeKind.Set or KeyChangeKind.Create => Storage.Keyspace.BytesOf(Key.Length, _body.Span.Length, _expiry != 0) - _storedBytes,
         KeyChangeKind.Patch => _origin!._storedBytes + _patch!.Length - UnpatchedLength - _storedBytes,
         KeyChangeKind.Edit => _origin!._storedBytes + _collection!.Growth - _storedBytes,
         KeyChangeKind.Delete => -_storedBytes,
@@ -214,7 +214,7 @@ internal sealed partial class Entry(Transaction transaction)
     }
 
     /// <summary>The edits of the collection so far.</summary>
-    internal ReadOnlySpan<byte> Edits => _body.Buffer.Span;
+    internal ReadOnlySpan<byte> Edits => _body.Span;
 
     internal void AddEdit(in ItemEdit edit)
     {
@@ -274,17 +274,17 @@ internal sealed partial class Entry(Transaction transaction)
     {
         if (_change == KeyChangeKind.Patch && _importedGrowth is null)
         {
-            _body.Buffer.Truncate(0);
+            _body.Truncate();
             _patch!.Encode(_body.Buffer);
         }
 
-        return _body.Buffer.Span;
+        return _body.Span;
     }
 
     private void Replace(KeyChangeKind change, EntryType? type, int bytes)
     {
         BeginWrite(bytes);
-        _body.Buffer.Truncate(0);
+        _body.Truncate();
         (_change, _type, _isCollectionOpen, _isUntouched) = (change, type, false, false);
     }
 
