@@ -37,5 +37,8 @@ internal sealed class Operand
         return new ScoredMember(scored.Member, double.IsNaN(weighted) ? undefinedScore : weighted);
     }
 
+    /// <summary>Announces a read of all members. See <see cref="Collection.DemandFirst"/>.</summary>
+    public bool DemandMembers() => _set?.DemandFirst(Count) ?? _sorted.DemandMembers();
+
     public bool Find(ReadOnlySpan<byte> member, out long rank) => _set is null ? _sorted.Find(member, out rank) : _set.Find(member, out rank);
 }

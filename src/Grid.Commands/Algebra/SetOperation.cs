@@ -47,7 +47,16 @@ internal sealed class SetOperation(CommandContext context, Operand[] operands, A
     private void Unite(MemberList result)
     {
         Operand[] sources = [.. operands.Where(static operand => operand.Count > 0).OrderBy(static operand => operand.Count)];
-        context.Transaction.Spend(sources.Sum(static source => source.Count) * (1 + int.Log2(sources.Length)));
+        long members = sources.Sum(static source => source.Count);
+        context.Transaction.Spend(members * (1 + int.Log2(sources.Length)));
+        bool areFetched = true;
+        foreach (Operand source in sources)
+            areFetched &= source.DemandMembers();
+        if (!areFetched || sources.Length == 0)
+            return;
+
+        // Operands can overlap, so their total can far exceed the result.
+        result.Reserve(Math.Min(members, 2 * sources[^1].Count));
         long[] ranks = new long[sources.Length];
         PriorityQueue<int, int> next = new(Comparer<int>.Create((left, right) =>
             sources[left].At(ranks[left]).Member.SequenceCompareTo(sources[right].At(ranks[right]).Member) is not 0 and var order

@@ -22,6 +22,9 @@ internal sealed class MemberList(CommandContext context)
 
     public ScoredMember this[int index] => new(MemberOf(_members[index]), _members[index].Score);
 
+    /// <summary>Allocates the capacity for up to this many members at once, instead of growing step by step.</summary>
+    public void Reserve(long members) => _members.EnsureCapacity((int)Math.Min(members, Transaction.MaxCreatedBytes / OverheadBytes));
+
     /// <exception cref="CommandException">The result is too large to return or to store.</exception>
     public void Add(ScoredMember scored)
     {

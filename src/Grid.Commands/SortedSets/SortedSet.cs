@@ -62,6 +62,9 @@ internal readonly struct SortedSet(Collection? items, CommandContext context) : 
         return new ScoredMember(member, score);
     }
 
+    /// <summary>Announces a read of all members in member order. See <see cref="Collection.DemandFirst"/>.</summary>
+    public bool DemandMembers() => items?.DemandFirst(Count) ?? true;
+
     /// <summary>Returns whether a member exists.</summary>
     /// <param name="member">The member.</param>
     /// <param name="memberRank">The number of lower members.</param>

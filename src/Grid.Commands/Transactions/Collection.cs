@@ -154,10 +154,14 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         Growth += new Item(key, value).PackedLength;
     }
 
+    /// <summary>Announces a read of all items below a rank, so that those of another shard are fetched as one range.</summary>
+    /// <returns>False if some are missing. The evaluation is then void, and the caller can skip the read.</returns>
+    public bool DemandFirst(long end) => _remote is null || !Entry.Edits.IsEmpty || _remote.Stored.DemandFirst(end);
+
     /// <summary>Appends all items of another collection. A void evaluation may append none.</summary>
     public void AppendAll(Collection source)
     {
-        if (source.Entry.Edits.IsEmpty && source._remote?.Stored.DemandAll() is false)
+        if (!source.DemandFirst(source.Count))
             return;
         for (long rank = 0; rank < source.Count; rank++)
         {

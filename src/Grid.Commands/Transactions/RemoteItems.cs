@@ -23,7 +23,7 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
     private const int MaxReadAheadItemBytes = 4 << 10;
     private const int MaxWholeBytes = 16 << 20;
 
-    /// <summary>The size of the fetched items up to which <see cref="DemandAll"/> requests them again.</summary>
+    /// <summary>The size of the fetched items up to which <see cref="DemandFirst"/> requests them again.</summary>
     private const int MaxRefetchedBytes = 64 << 10;
 
     /// <summary>A rank, an empty key and an empty value.</summary>
@@ -36,7 +36,9 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
     private long _readsBeforeRound;
     private int _rounds;
     private bool _hasMissedInRound;
-    private bool _wantsAll;
+
+    /// <summary>The number of items that <see cref="DemandFirst"/> has requested in this round.</summary>
+    private long _demanded;
 
     /// <summary>The number of items in the collection.</summary>
     public long Count => count;
@@ -94,28 +96,27 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
         return false;
     }
 
-    /// <summary>Returns whether all items have been fetched. Otherwise it reports a miss, and requests them as one range.</summary>
-    public bool DemandAll()
+    /// <summary>Returns whether the items below a rank have been fetched. Otherwise it reports a miss, and requests them.</summary>
+    public bool DemandFirst(long end)
     {
         int first = 0;
         while (first < _items.Count && _items[first] is { HasValue: true } item && item.Rank == first)
             first++;
-        if (first == count)
+        if (first >= end)
             return true;
 
         // A reply can repeat the few leading items more cheaply than the member items of a partial range.
         entry.GuardGroup(missesValue: true);
-        entry.MissRanks(FetchedBytes <= MaxRefetchedBytes ? 0 : first, count);
-        _wantsAll = true;
+        entry.MissRanks(FetchedBytes <= MaxRefetchedBytes ? 0 : first, end);
+        _demanded = Math.Max(_demanded, end);
         return false;
     }
 
     /// <inheritdoc cref="RemoteEntry.Accept"/>
     public void Accept(ref SpanReader reader, byte[] reply)
     {
-        if (_wantsAll)
-            _items.EnsureCapacity(_items.Count + (int)Math.Min(count, reader.Remaining / MinReplyBytesPerItem));
-        _wantsAll = false;
+        _items.EnsureCapacity(_items.Count + (int)Math.Min(_demanded, reader.Remaining / MinReplyBytesPerItem));
+        _demanded = 0;
         int added = 0;
         int firstUnmerged = 0;
         bool isOrdered = true;
