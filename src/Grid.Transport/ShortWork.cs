@@ -7,7 +7,11 @@ namespace Grid.Transport;
 /// write that carries their batches runs after all of them.
 /// </summary>
 /// <remarks>
-/// A <see cref="Hold"/> postpones the work while callers are being resumed, because their next operations then join the batches. Thread-safe.
+/// <para>
+/// A <see cref="Hold"/> postpones the work while callers are being resumed, because their next operations then join the batches. For the
+/// same reason, writes and released work go to the end of the queue: the replies that have already arrived are waiting there.
+/// </para>
+/// <para>Thread-safe.</para>
 /// </remarks>
 /// <param name="queue">Runs this item.</param>
 /// <param name="time">The clock that limits holds, or null for the system's.</param>
@@ -48,7 +52,11 @@ public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : ITh
         }
 
         // A socket loop first finishes its read, and so starts to resume the callers of the replies that it has read.
-        if (!SocketLoop.IsCurrentThread || !FlushScope.TryDefer(this))
+        if (SocketLoop.IsCurrentThread && FlushScope.TryDefer(this))
+            return;
+        if (isSending)
+            queue.Queue(this);
+        else
             queue.QueueNext(this);
     }
 
@@ -69,7 +77,7 @@ public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : ITh
                 return;
         }
 
-        queue.QueueNext(this);
+        queue.Queue(this);
     }
 
     /// <summary>Queues the work if it has been postponed for <see cref="MaxHold"/>.</summary>
