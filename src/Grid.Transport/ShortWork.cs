@@ -9,7 +9,7 @@ namespace Grid.Transport;
 /// <remarks>
 /// <para>
 /// A <see cref="Hold"/> postpones the work while callers are being resumed, because their next operations then join the batches. For the
-/// same reason, writes and released work go to the end of the queue: the replies that have already arrived are waiting there.
+/// same reason, a write goes to the end of the queue: the replies that have already arrived are waiting there.
 /// </para>
 /// <para>Thread-safe.</para>
 /// </remarks>
@@ -77,7 +77,7 @@ public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : ITh
                 return;
         }
 
-        queue.Queue(this);
+        queue.QueueNext(this);
     }
 
     /// <summary>Queues the work if it has been postponed for <see cref="MaxHold"/>.</summary>

@@ -27,16 +27,6 @@ public sealed class ShortWorkTests
     }
 
     [Fact]
-    public void Released_work_follows_a_queued_reply()
-    {
-        _work.Hold();
-        _work.Add(Step("batch"));
-        _work.Release();
-        _thread.RunAll();
-        Assert.Equal(["reply", "batch"], _steps);
-    }
-
-    [Fact]
     public void Other_work_runs_next()
     {
         _work.Add(Step("batch"));
